@@ -59,9 +59,10 @@ void RecordExchange::finish_restore(base::TimePoint now) {
 void RecordExchange::check_health(telemetry::HealthBoard& board, base::TimePoint now) const {
     if (!admission_.is_catching_up()) return void(board.clear(kCatchingUp));
     board.raise(kCatchingUp, "",
-                "this node was restored and may not know who was removed, so it signs no tickets, and refuses events, "
+                "this node was restored and may not know who was removed or has lost rights, so it signs no tickets, "
+                "and refuses events, "
                 "forwarded connections and callers. Wait until 'grapevine ls' lists a member that you trust and that "
-                "was there for all removals, or remove those nodes again; then type 'grapevine call finish_restore'",
+                "was there for all those changes, or remove those nodes now; then type 'grapevine call finish_restore'",
                 now);
 }
 
