@@ -13,6 +13,14 @@
 namespace grapevine::apps {
 namespace {
 
+std::string members_text(std::vector<std::string> members) {
+    constexpr std::size_t kShown = 4;
+    if (members.size() <= kShown) return members.empty() ? "-" : joined(members);
+    const std::size_t more = members.size() - kShown;
+    members.resize(kShown);
+    return joined(members) + " and " + std::to_string(more) + " more";
+}
+
 std::string groups_text(const boost::json::object& answer) {
     for (const boost::json::object* row : objects_in(answer, "unanswered"))
         cli::complain("there may be more: " + shown_in(*row, "holder") + ": " + shown_in(*row, "why"));
@@ -22,16 +30,15 @@ std::string groups_text(const boost::json::object& answer) {
         if (number_in(*row, "unreachable") > 0)
             cli::complain("the lag of " + shown_in(*row, "name") + " may be higher: its keeper does not reach all " +
                           "holders of events; see grapevine topics --node " + shown_in(*row, "keeper"));
-        const std::vector<std::string> members = texts_in(*row, "members");
         rows.push_back({{shown_in(*row, "name")},
                         {shown_in(*row, "pattern")},
                         count("lag"),
                         count("unacknowledged"),
                         count("dead_letters"),
                         {shown_in(*row, "keeper")},
-                        {members.empty() ? "-" : joined(members)}});
+                        {members_text(texts_in(*row, "members"))}});
     }
-    if (rows.empty()) return "no reachable keeper has a group\n";
+    if (rows.empty()) return "no reachable keeper has a group that this node may subscribe to\n";
     constexpr Align right = Align::right;
     return table_text(
         inspect_terminal(io::kStdout),

@@ -163,7 +163,7 @@ Command sub_command() {
         .codes =
             "0 done or interrupted, 1 failed, 2 usage or bad cursor, 3 --until-caught-up met a gap, was interrupted, "
             "or a keeper is away or a holder does not answer, 4 no such node runs, or no keeper for a group, 5 not "
-            "granted, or the node was removed",
+            "granted at the start, or the node was removed",
         .flags = joined_flags(
             {{"--from", cli::Arity::one, "WHEN",
               "start, now, last (the newest event of each topic and publisher, and then as now), how long ago (10m), "

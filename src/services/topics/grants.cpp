@@ -49,7 +49,7 @@ base::Status Grants::may(const base::EndpointId& peer, wire::TopicRight right, s
                       "node " + peer.short_hex() + " has no admission ticket with a --" + verb + " that covers '" +
                           std::string(pattern) +
                           (ticket != nullptr && ticket->value.principal  ? "' (grapevine set, for its host's node)"
-                           : ticket != nullptr && ticket->value.issuance ? "' (grapevine invite)"
+                           : ticket != nullptr && ticket->value.issuance ? "' (grapevine set)"
                                                                          : "' (grapevine mesh admit)"));
 }
 
