@@ -29,7 +29,7 @@ namespace grapevine::services::topics {
 
 // Limits on the unsettled events of a group. They and the times are our own choice.
 inline constexpr std::size_t kUnsettledMax = 16384, kUnsettledBytesMax = 16U << 20U;
-inline constexpr std::size_t kPrefetchMax = 2048, kUntoldGapsMax = 64;
+inline constexpr std::size_t kPrefetchMax = 2048;
 inline constexpr base::Duration kBacklog = std::chrono::milliseconds(500);
 inline constexpr base::Duration kBackoffMin = std::chrono::seconds(1), kBackoffMax = std::chrono::minutes(1);
 
@@ -87,8 +87,9 @@ public:
     [[nodiscard]] std::size_t unsettled() const { return unsettled_; }
     [[nodiscard]] std::size_t unacknowledged() const;
     [[nodiscard]] std::uint64_t dead_letters() const { return dead_letters_; }
+    // Nothing is read behind a gap that no consumer was told of, because a cursor forgets old holes.
     [[nodiscard]] bool is_full() const override {
-        return unsettled_ >= kUnsettledMax || bytes_ >= kUnsettledBytesMax || gaps_.size() >= kUntoldGapsMax;
+        return unsettled_ >= kUnsettledMax || bytes_ >= kUnsettledBytesMax || !gaps_.empty();
     }
 
 private:

@@ -57,6 +57,10 @@ TEST_F(GroupsTest, AGapThatIsFoundWithoutMembersWaitsForOne) {
         publish(publisher, later);
         world_.set_cut(keeper.index, publisher.index, false);
         world_.run_for(1min);
+        for (std::size_t epoch = 0; epoch < later.size() * wire::kCursorRunsMax; ++epoch) {
+            restart(publisher);
+            publish(publisher, {"elsewhere"}, "acme/dead-letters/other");
+        }
         for (const std::size_t gaps : {1U, 0U}) {
             (void)world_.leave(keeper);
             world_.start(keeper);
