@@ -283,8 +283,10 @@ void Holder::list(LinkId link, Reader& reader, const Log& log) {
     if (reader.open->role == wire::ReaderRole::subscriber) {
         add_left_out(listed.retained, log, reader.open->patterns);
         // Unlike keepers, they also get what waits to be compacted, which can take long on a full disk.
-        if (listed.retained.end == wire::Position() && !log.retained.empty())
+        if (listed.retained.end == wire::Position() && !log.retained.empty()) {
             listed.retained.end = log.retained.rbegin()->second.first;
+            listed.retained.purged = log.purged();
+        }
     }
     peer_gaps_.add_to(listed, log.floor);
     if (const UnwrittenBatch* withheld = log.error ? log.first_withheld() : nullptr) {

@@ -380,6 +380,37 @@ TEST_F(LastEvents, AreAGapIfTheKeeperReturnsTooLateToLearnOfNewerOnes) {
     EXPECT_EQ(read(reader, id, 20s), (Lines{"missing 0..1", "caught up"}));
 }
 
+TEST_F(LastEvents, AreAGapIfTheKeeperReturnsAfterANewerOneIsGone) {
+    World::Node &hub = start(keeper()), &publisher = start({.has_disk = true, .retention_age = 1h}), &reader = start();
+    publish(publisher, {"old"}, "acme/set/a");
+    world_.run_for(2h);
+    retire(hub);
+    publish(publisher, {"new"}, "acme/set/a");
+    const SubscriptionId id = from_last(reader);
+    EXPECT_EQ(read(reader, id), (Lines{"new", "incomplete"}));
+    ASSERT_TRUE(publisher.engine->purge({"acme"}));
+    world_.settle(publisher);
+    world_.start(hub);
+    Lines lines = read(reader, id, 20s);
+    publish(publisher, {"other"}, "acme/set/b");
+    std::ranges::copy(read(reader, id, 20s), std::back_inserter(lines));
+    std::ranges::sort(lines);
+    EXPECT_EQ(lines, (Lines{"caught up", "missing 0..1", "other"}));
+}
+
+TEST_F(LastEvents, AreAGapIfOnlyAPurgedKeeperWasThere) {
+    World::Node &hub = start(keeper()), &purged = start(keeper()), &reader = start();
+    publish_settings();
+    world_.run_for(2h);
+    ASSERT_TRUE(purged.engine->purge({"acme"}));
+    world_.settle(purged);
+    retire(hub);
+    const SubscriptionId id = from_last(reader);
+    EXPECT_EQ(read(reader, id), Lines{"incomplete"});
+    world_.start(hub);
+    EXPECT_EQ(read(reader, id, 20s), (Lines{"missing 0..4", "caught up"}));
+}
+
 TEST_F(LastEvents, SurviveAFullDiskWhichStillGetsRoom) {
     World::Node &hub = start(keeper()), &publisher = start();
     for (int i = 0; i < 6; ++i) {

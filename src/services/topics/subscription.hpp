@@ -27,9 +27,9 @@
 //  8. The last events of a log come from the current copy that reaches furthest back. If another source has older
 //     events, or retains some, it is read first, up to where that copy begins (subscription_last.cpp). Their holes are
 //     reported as gaps. A keeper fetches the retained batches of every source.
-//  9. If no source has retained anything or had the log's beginning, the last events before that stay *owed*, until
-//     the subscription has caught up with all holders. They come late from a keeper that returns, once its copy is
-//     current, so that none follows a newer event of its topic. If its publisher is away, they are a gap instead.
+//  9. The last events before the part of a log that these sources know stay *owed*, until the subscription has caught
+//     up with all holders. They come late from a keeper that returns, once it has had all events that were delivered,
+//     so that none follows a newer event of its topic. If it cannot get those, the owed events are a gap.
 
 #include <cstdint>
 #include <map>

@@ -267,6 +267,7 @@ void Subscription::on_progress(const wire::LogId& log, Track& track) {
     if (track.stall_at) track.stall_at = port_.now() + kStall;
     const wire::Span& asked = track.reading->span;
     if (track.is_behind && asked.from >= std::min(asked.to, track.target)) dirty_.insert(log);
+    if (cursor_.wants_last && cursor_.logs.at(log).owed_last != wire::Span()) dirty_.insert(log);
     if (role_ == wire::ReaderRole::keeper && !sink_.follow(log, track.copy)) end_read(track);
 }
 

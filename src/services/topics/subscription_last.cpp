@@ -35,6 +35,11 @@ bool retains(const Holding& holding) {
     return holding.retained.end != wire::Position();
 }
 
+// From here on, the holder knows the last event of each topic that it keeps or retains.
+wire::Position known_from(const Holding& holding) {
+    return retains(holding) ? std::min(holding.retained.purged, reach_of(holding)) : reach_of(holding);
+}
+
 // Returns the listed source with the lowest rank, or null. `rank` returns nullopt for one that is unfit.
 Source* best_of(const wire::LogId& log, const std::vector<Source*>& sources, const auto& rank) {
     Source* best = nullptr;
@@ -125,10 +130,9 @@ void Subscription::read_last(const wire::LogId& log, Track& track, Source& sourc
 // A cursor has room for one span. It needs a second only if it was taken among the last events.
 void Subscription::note_owed_last(const wire::LogId& log, const Holding& oldest) {
     wire::LogCursor& cursor = cursor_.logs.at(log);
-    const wire::Span unknown{cursor.done.end(), reach_of(oldest)};
+    const wire::Span unknown{cursor.done.end(), known_from(oldest)};
     if (cursor.owed_last.to > unknown.from) cursor.owed_last = {};
-    if (retains(oldest) || unknown.to.offset == 0 || unknown.to <= unknown.from || unknown.to == wire::kBeyondAll)
-        return;
+    if (unknown.to.offset == 0 || unknown.to <= unknown.from || unknown.to == wire::kBeyondAll) return;
     if (cursor.owed_last != wire::Span()) report_owed_last(log);
     cursor.owed_last = unknown;
 }
@@ -143,8 +147,7 @@ bool Subscription::may_have_owed_last(const Source& source, const wire::LogId& l
     const auto cursor = cursor_.logs.find(log);
     if (cursor == cursor_.logs.end() || cursor->second.owed_last.to <= cursor->second.owed_last.from) return false;
     const auto holding = source.is_listed && source.keeps() ? source.logs.find(log) : source.logs.end();
-    return holding != source.logs.end() &&
-           (retains(holding->second) || reach_of(holding->second) < cursor->second.owed_last.to);
+    return holding != source.logs.end() && known_from(holding->second) < cursor->second.owed_last.to;
 }
 
 bool Subscription::fetch_owed_last(const wire::LogId& log, Track& track, const std::vector<Source*>& sources) {
@@ -153,12 +156,20 @@ bool Subscription::fetch_owed_last(const wire::LogId& log, Track& track, const s
     for (Source* source : sources) {
         if (!may_have_owed_last(*source, log)) continue;
         const Holding& holding = source->logs.at(log);
-        const bool is_current = holding.state == wire::CopyState::current || end_of(holding) >= cursor.done.end();
-        if (!is_current && !sources_.is_absent(log.publisher)) continue;
+        const bool is_behind = end_of(holding) < cursor.done.end();
+        // A log is not listed again while it is read, so a hole before its first event would go unnoticed.
+        const bool has_holes =
+            !holes_of(holding).empty() || (holding.sent != wire::Position() && reach_of(holding) > cursor.owed_last.to);
+        const bool is_healing = is_behind || (has_holes && holding.state != wire::CopyState::current);
+        if (is_healing && !sources_.is_absent(log.publisher)) continue;
+        // Without a proven start, late events could not be told from the others.
+        if (is_behind || has_holes || holding.retained.lost != wire::Span() ||
+            cursor.done.end() < cursor.owed_last.to) {
+            report_owed_last(log);
+            return cursor.owed_last = {}, false;
+        }
         track.is_behind = true;
         if (source->state != Source::State::open) return sources_.need(*source), true;
-        if (!is_current || holding.retained.lost != wire::Span() || !holes_of(holding).empty()) report_owed_last(log);
-        if (!is_current) return cursor.owed_last = {}, false;
         const Reading reading{.span = cursor.owed_last, .is_seeking = true, .is_for_last = true};
         links_.send(source->link, wire::ReadLast{begin_read(log, track, *source, reading), log, reading.span.from});
         return true;
@@ -210,9 +221,8 @@ void Subscription::end_last(Source& source, const wire::LogId& log, wire::Positi
     if (!cursor.is_starting) return void(cursor.owed_last = {});
     track.has_older_last = until != wire::kBeyondAll;
     if (track.has_older_last) return;
-    const wire::Position end = std::max(proven, cursor.done.end());
-    const wire::Span owed{cursor.owed_last.from, std::min(cursor.owed_last.to, end)};
-    cursor = {wire::RunSet({{}, end}), start, cursor.listed, {}, false, owed};
+    cursor = {
+        wire::RunSet({{}, std::max(proven, cursor.done.end())}), start, cursor.listed, {}, false, cursor.owed_last};
 }
 
 // A topic may have had a newer event in a hole. That is told first, so that no cursor passes a hole in silence.

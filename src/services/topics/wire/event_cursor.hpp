@@ -34,7 +34,7 @@ struct LogCursor {
     std::uint32_t listed = 0;  // Orders the logs of one cursor by when a holder last listed them.
     Position branch_end{};     // The last LogListed::branch_end, or hole of a group, that needs no report any more.
     bool is_starting = false;  // It has had only last events so far, and wants the others that follow done.end().
-    Span owed_last{};          // A part of `done` whose last events may be on a keeper that it has not reached yet.
+    Span owed_last{};          // Its last events may be on a keeper that the subscriber has not reached yet.
     friend bool operator==(const LogCursor&, const LogCursor&) = default;
 };
 
