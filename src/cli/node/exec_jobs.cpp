@@ -160,17 +160,33 @@ void ExecJobs::run(const Incoming& incoming, Answerer answer) {
 
 void ExecJobs::run(std::vector<std::uint8_t> input, const std::vector<std::string>& environment,
                    base::Duration time_left, Answerer answer) {
-    if (jobs_.size() >= options_.jobs_max) return answer({Answer::Disposition::refused, {}});
-    auto process = io::spawn_process(io::shell_command(options_.command), io::ChildInput::pipe, environment);
-    if (!process) return answer(failure(process.error().message));
+    const base::TimePoint now = runtime_.now();
+    waiting_.push_back({std::move(input), environment, time_left, now, std::move(answer)});
+    start_waiting(now);
+}
+
+void ExecJobs::start_waiting(base::TimePoint now) {
+    while (!waiting_.empty() && jobs_.size() < options_.jobs_max) {
+        Waiting next = std::move(waiting_.front());
+        waiting_.pop_front();
+        start(std::move(next), now);
+    }
+}
+
+void ExecJobs::start(Waiting next, base::TimePoint now) {
+    const base::Duration waited = now - next.since;
+    if (waited >= next.time_left) return next.answer(failure("its deadline passed before the command could start"));
+    auto process = io::spawn_process(io::shell_command(options_.command), io::ChildInput::pipe, next.environment);
+    if (!process) return next.answer(failure(process.error().message));
     const std::uint64_t id = ++last_id_;
-    const auto done = [this, id, answer](Answer given) {
-        const auto job = jobs_.extract(id);  // Keeps the job alive until the end of this call.
+    const auto done = [this, id, answer = std::move(next.answer)](Answer given) {
+        jobs_.erase(id);
         answer(std::move(given));
+        start_waiting(runtime_.now());
     };
     const auto job =
-        jobs_.emplace(id, std::make_unique<Job>(runtime_, options_, std::move(*process), std::move(input), done));
-    if (!job.first->second->start(time_left)) done(failure("the process cannot be watched"));
+        jobs_.emplace(id, std::make_unique<Job>(runtime_, options_, std::move(*process), std::move(next.input), done));
+    if (!job.first->second->start(next.time_left - waited)) done(failure("the process cannot be watched"));
 }
 
 }  // namespace grapevine::apps

@@ -11,9 +11,12 @@
 //  4. Its whole process group is killed, also after a normal end, so nothing stays in the background. If this process
 //     is killed, the kernel kills the shell, and the shell's children see their pipes close.
 //  5. This process ignores SIGPIPE, because a command may end before it has read its stdin.
+//  6. Beyond `jobs_max`, commands wait for their turn. The caller limits how many: the inbox passes on the next message
+//     at the deadline of the one before, which can be just before that one's command is killed.
 
 #include <cstddef>
 #include <cstdint>
+#include <deque>
 #include <map>
 #include <memory>
 #include <string>
@@ -30,14 +33,14 @@ struct ExecOptions {
     std::string command;
     base::Duration time_max = std::chrono::seconds(10);
     std::size_t output_max = std::size_t{60} << 10U;  // Bytes: the largest reply.
-    std::size_t jobs_max = 4;                         // Concurrent jobs. Further messages are refused.
+    std::size_t jobs_max = 4;                         // Concurrent jobs.
     bool shows_errors = false;                        // The command's stderr also goes to ours.
 };
 
 class ExecJobs {
 public:
     ExecJobs(io::Runtime& runtime, ExecOptions options);
-    // Kills what still runs; those messages are not answered.
+    // Kills what still runs. Those messages, and the ones that wait, are not answered.
     ~ExecJobs();
     ExecJobs(const ExecJobs&) = delete;
     ExecJobs& operator=(const ExecJobs&) = delete;
@@ -50,11 +53,22 @@ public:
 
 private:
     class Job;
+    struct Waiting {
+        std::vector<std::uint8_t> input;
+        std::vector<std::string> environment;
+        base::Duration time_left;  // Counted from `since`.
+        base::TimePoint since;
+        Answerer answer;
+    };
+
+    void start_waiting(base::TimePoint now);
+    void start(Waiting next, base::TimePoint now);
 
     io::Runtime& runtime_;
     ExecOptions options_;
     std::uint64_t last_id_ = 0;
     std::map<std::uint64_t, std::unique_ptr<Job>> jobs_;
+    std::deque<Waiting> waiting_;
 };
 
 }  // namespace grapevine::apps

@@ -102,7 +102,7 @@ TEST_F(ExecJobsTest, WhatTheShellLeftInTheBackgroundGoesWithIt) {
     }));
 }
 
-TEST_F(ExecJobsTest, BeyondItsBoundItRefusesAndItsEndKillsAll) {
+TEST_F(ExecJobsTest, ItsEndKillsAllAndAnswersNone) {
     std::vector<Answer> answers;
     {
         ExecJobs jobs(runtime, {"sleep 600", 60s, 1000, 2});
@@ -112,8 +112,20 @@ TEST_F(ExecJobsTest, BeyondItsBoundItRefusesAndItsEndKillsAll) {
             jobs.run(incoming, [&](Answer answer) { answers.push_back(std::move(answer)); });
         EXPECT_EQ(jobs.running(), 2U);
     }
-    ASSERT_EQ(answers.size(), 1U);
-    EXPECT_EQ(answers[0].verdict, Answer::Disposition::refused);
+    EXPECT_TRUE(answers.empty());
+}
+
+TEST_F(ExecJobsTest, BeyondItsBoundCommandsWaitUntilTheirDeadline) {
+    ExecJobs jobs(runtime, {"eval \"$SCRIPT\"", 60s, 1000, 1});
+    std::vector<std::string> answers;
+    const auto keep = [&](const Answer& answer) { answers.push_back(text_of(answer.payload)); };
+    jobs.run({}, {"SCRIPT=sleep 600"}, 30ms, keep);
+    jobs.run({}, {"SCRIPT=printf late"}, 10ms, keep);
+    jobs.run({}, {"SCRIPT=printf 'in time'"}, 60s, keep);
+    EXPECT_EQ(jobs.running(), 1U);
+    ASSERT_TRUE(io::run_until(runtime, [&] { return answers.size() == 3; }));
+    EXPECT_EQ(answers, (std::vector<std::string>{"no answer within 30 ms: killed",
+                                                 "its deadline passed before the command could start", "in time"}));
 }
 
 TEST(HandledLog, EachMessageIsOneWholeRecord) {
