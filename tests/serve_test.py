@@ -6,6 +6,7 @@ import os
 import signal
 import struct
 import sys
+from contextlib import ExitStack
 
 import cli_support as cli
 
@@ -72,6 +73,23 @@ def a_command_fails(home):
         assert mesh.ask("echo still here\n")[:2] == (0, "still here\n\n")
 
 
+def deadlines_end_only_their_own_messages(home):
+    """Messages that wait behind stuck commands get their turn, also when deadlines pass in quick succession."""
+    with Server(home, "--exec", 'read -r line; eval "$line"', "--exec-timeout", "60s") as mesh, ExitStack() as stack:
+        def request(script, seconds):
+            return stack.enter_context(cli.Program(home, "request", "--data-dir", home / "source", "--timeout",
+                                                   f"{seconds * cli.SLOW:.0f}s", mesh.ready["id"], script + "\n"))
+
+        assert mesh.ask("true\n")[0] == 0
+        for turn in range(4):
+            began = home / f"began-{turn}"
+            stuck = [request(f": > {began}; sleep 600", 1) for _ in range(12)]
+            cli.wait_until(began.exists, 10, "a command runs")
+            sound = [request("true", 14) for _ in range(8)]
+            assert all(sender.proc.wait(10 * cli.SLOW) for sender in stuck)
+            assert not any(sender.proc.wait(20 * cli.SLOW) for sender in sound), {sender.errors() for sender in sound}
+
+
 def children_end_with_it(home):
     """Killed without warning, it takes the shell that works on a message with it."""
     with Server(home, "--exec", f"echo $$ > {home}/pid; exec sleep 600") as mesh:
@@ -119,15 +137,16 @@ def a_slow_consumer_is_slow_and_works_on_several(home):
 
 def two_hundred_wait_and_others_still_get_a_look(home):
     go = home / "go"
-    with Server(home, "--exec", f'until [ -e {go} ]; do sleep 0.1; done', "--exec-timeout", "60s") as mesh:
+    os.mkfifo(go)  # Opening it to read blocks until it has a writer.
+    with Server(home, "--exec", f": < {go}", "--exec-timeout", "60s") as mesh:
         mesh.ask("x", "--timeout", "50ms", command="send")
         words = ("send", "--data-dir", home / "source", "--timeout", "60s", "--quiet", mesh.ready["id"], "x")
         senders = [cli.Program(home, *words) for _ in range(200)]
         try:
             cli.wait_until(lambda: clients(home) > 200, 30, "all wait for their answer")
             assert cli.run(home, "health", "--data-dir", home / "source")[0] == 0
-            go.touch()
-            codes = [sender.proc.wait(60 * cli.SLOW) for sender in senders]
+            with open(go, "r+b", buffering=0):
+                codes = [sender.proc.wait(60 * cli.SLOW) for sender in senders]
             assert codes == [0] * 200, (codes, {sender.errors() for sender in senders})
         finally:
             for sender in senders:
@@ -160,7 +179,7 @@ def wrong_usage_is_explained(home):
 
 if __name__ == "__main__":
     os.umask(0o077)
-    sys.exit(cli.main([echo, a_command_answers, a_command_fails, children_end_with_it,
-                       what_was_handled_is_written_down, a_file_that_cannot_be_written_fails_the_message,
-                       a_slow_consumer_is_slow_and_works_on_several,
+    sys.exit(cli.main([echo, a_command_answers, a_command_fails, deadlines_end_only_their_own_messages,
+                       children_end_with_it, what_was_handled_is_written_down,
+                       a_file_that_cannot_be_written_fails_the_message, a_slow_consumer_is_slow_and_works_on_several,
                        two_hundred_wait_and_others_still_get_a_look, wrong_usage_is_explained]))
