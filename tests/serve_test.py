@@ -4,6 +4,7 @@
 import json
 import os
 import signal
+import socket
 import struct
 import sys
 from contextlib import ExitStack
@@ -136,21 +137,23 @@ def a_slow_consumer_is_slow_and_works_on_several(home):
 
 
 def two_hundred_wait_and_others_still_get_a_look(home):
+    """The senders are sockets: under a sanitizer, starting so many programs can outlast the longest deadline."""
     go = home / "go"
     os.mkfifo(go)  # Opening it to read blocks until it has a writer.
-    with Server(home, "--exec", f": < {go}", "--exec-timeout", "60s") as mesh:
+    with Server(home, "--exec", f": < {go}", "--exec-timeout", "60s") as mesh, ExitStack() as stack:
         mesh.ask("x", "--timeout", "50ms", command="send")
-        words = ("send", "--data-dir", home / "source", "--timeout", "60s", "--quiet", mesh.ready["id"], "x")
-        senders = [cli.Program(home, *words) for _ in range(200)]
-        try:
-            cli.wait_until(lambda: clients(home) > 200, 30, "all wait for their answer")
-            assert cli.run(home, "health", "--data-dir", home / "source")[0] == 0
-            with open(go, "r+b", buffering=0):
-                codes = [sender.proc.wait(60 * cli.SLOW) for sender in senders]
-            assert codes == [0] * 200, (codes, {sender.errors() for sender in senders})
-        finally:
-            for sender in senders:
-                sender.__exit__()
+        request = {"op": "send", "name": mesh.ready["id"], "payload_base64": "eA==", "deadline_ms": 60000}
+        senders = [stack.enter_context(socket.socket(socket.AF_UNIX)) for _ in range(200)]
+        for sender in senders:
+            sender.connect(str(home / "source" / "control.sock"))
+            sender.settimeout(70 * cli.SLOW)
+            sender.sendall(json.dumps(request).encode() + b"\n")
+        cli.wait_until(lambda: clients(home) > 200, 30, "all wait for their answer")
+        assert cli.run(home, "health", "--data-dir", home / "source")[0] == 0
+        with open(go, "r+b", buffering=0):
+            answers = [json.loads(stack.enter_context(sender.makefile()).readline()) for sender in senders]
+        failures = [answer for answer in answers if answer.get("ending") != "acknowledged"]
+        assert not failures, failures[:3]
 
 
 def clients(home):
