@@ -249,7 +249,7 @@ void Engine::on_changed(Log& log, Store::Change change) {
     if (keeper_.has_stopped() || change == failed) keeping_->on_room();
     if (keeper_.has_stopped()) change == forgotten ? keeper_.on_log_forgotten() : (void)keeper_.review_room(log);
     if (change == failed) return;
-    if (change == written) keeper_.retry_denied(log);
+    if (change == written) keeper_.on_written(log);
     if (change != written && change != cleared) keeping_->set_done(log.id, log.done());
     // A publisher answers a retried event from the last confirmation, so tell it when expiry has invalidated that.
     const bool may_be_retried = change == expired &&

@@ -54,6 +54,7 @@ bool Keeper::follow(const wire::LogId& id, wire::CopyState state) {
     wire::CopyState& copy = (*log)->copy;
     const wire::CopyState now = !room || state == wire::CopyState::idle ? wire::CopyState::idle : std::max(state, copy);
     if (std::exchange(copy, now) != now) holder_.on_changed(id, Holder::Urgency::now);
+    review_loss(**log);
     store_.forget_if_empty(id);
     return room;
 }
@@ -113,6 +114,15 @@ void Keeper::on_listing(const Source& keeper) {
         to_retry_.insert(id);
         retry_denied(*log);
     }
+}
+
+void Keeper::on_written(Log& log) {
+    retry_denied(log);
+    review_loss(log);
+}
+
+void Keeper::review_loss(Log& log) {
+    if (store_.end_retained_loss(log)) holder_.on_changed(log.id, Holder::Urgency::now);
 }
 
 void Keeper::retry_denied(Log& log) {

@@ -39,8 +39,7 @@ public:
     [[nodiscard]] bool has_stopped() const { return !stopped_.empty(); }
     // Reports to health whether the log's tenant has room, even when no holder offers more events.
     bool review_room(const Log& log);
-    // If a retry of the log's denied topics is pending and the log is fully written, marks them for fetching.
-    void retry_denied(Log& log);
+    void on_written(Log& log);
     void on_log_forgotten() { note(kNewLogs, {}); }
 
     [[nodiscard]] bool is_full() const override { return store_.unwritten_bytes() >= kKeeperUnwrittenMax; }
@@ -64,6 +63,9 @@ private:
     }
     void on_lost_by_publisher(const wire::LogId& log, const wire::Span& span) override { note_gap(log, span); }
     [[nodiscard]] bool may_be_granted(Log& log);
+    // If a retry of the log's denied topics is pending and the log is fully written, marks them for fetching.
+    void retry_denied(Log& log);
+    void review_loss(Log& log);
     void note_gap(const wire::LogId& log, const wire::Span& span);
     void on_listing(const Source& keeper) override;
     [[nodiscard]] wire::Retained retained(const wire::LogId& id) override;

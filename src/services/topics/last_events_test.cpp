@@ -232,6 +232,43 @@ TEST_F(LastEvents, ComeWithThatGapFromAKeeperThatHasCopiedThem) {
     EXPECT_EQ(last_events(), (Lines{"missing 1..2", "old", "other", "incomplete"}));
 }
 
+TEST_F(LastEvents, ComeWithoutThatGapOnceTheNewKeeperHasCopiedTheLostEvents) {
+    World::Node &hub = start(keeper()), &publisher = start();
+    publish(publisher, {"old"}, "acme/set/a");
+    world_.run_for(2h);
+    publish(publisher, {"new"}, "acme/set/a");
+    retire(publisher);
+    damage(hub, "new");
+    world_.run_for(2h);
+    World::Node& next = start(keeper());
+    world_.run_for(10s);
+    retire(hub);
+    EXPECT_EQ(last_events(), (Lines{"missing 1..2", "old", "incomplete"}));
+    world_.start(publisher);
+    world_.run_for(20s);
+    retire(publisher);
+    restart(next);
+    for (int round = 0; round < 2; ++round, world_.run_for(2h))
+        EXPECT_EQ(last_events(), (Lines{"new", "incomplete"}));
+}
+
+TEST_F(LastEvents, AreIncompleteWhileTheOnlyHolderOfANewerOneIsAway) {
+    World::Node &hub = start(keeper()), &behind = start(keeper()), &publisher = start();
+    publish(publisher, {"old"}, "acme/set/a");
+    world_.run_for(2h);
+    retire(behind);
+    publish(publisher, {"new"}, "acme/set/a");
+    world_.run_for(2h);
+    retire(publisher), retire(hub);
+    publisher.disk.files.clear();
+    world_.start(publisher), world_.start(behind);
+    world_.run_for(20s);
+    EXPECT_EQ(last_events(), (Lines{"old", "incomplete"}));
+    world_.start(hub);
+    world_.run_for(20s);
+    EXPECT_EQ(last_events(), (Lines{"new", "caught up"}));
+}
+
 TEST_F(LastEvents, ComeWithoutAGapThatAnotherKeeperHasClaimedBeforeTheyWerePublished) {
     World::Node &liar = start(keeper()), &publisher = start();
     publish(publisher, {"old"}, "acme/set/a");

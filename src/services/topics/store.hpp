@@ -32,7 +32,8 @@
 //     only when that is on disk. A topic that is retained stays so until it is purged.
 // 11. If events expire that the node lacks, or retained ones are lost, a retained event may not be the last any more.
 //     That is an incident. All readers of last events are told of it for kRetainedLossRecentFor, and those of an event
-//     from before the loss for ever. A keeper that takes such an event takes the loss with it.
+//     from before the loss for ever. A keeper that takes such an event takes the loss with it, until it has
+//     copied the lost events and all later ones.
 //
 // Memory grows by about 400 bytes for each segment, 100 for each topic of an open segment, and 250 for each topic of a
 // TopicIndex. It does not grow with the events.
@@ -165,6 +166,8 @@ public:
     // Call if the file does not have the batch that the index says.
     void distrust_index(Log& log, LogFile file);
     [[nodiscard]] wire::Retained list_retained(const Log& log) const;
+    // Forgets the log's loss if all events since its beginning are on disk now (rule 11). Returns whether it did.
+    bool end_retained_loss(Log& log);
     // Adds a batch that another holder has retained.
     void retain(Log& log, RetainedBatch batch);
     // Schedules a compaction, which finds damaged retained batches.

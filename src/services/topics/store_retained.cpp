@@ -23,8 +23,13 @@ std::string compaction_subject(const wire::LogId& log) {
 
 // Whether another holder's loss may hide a successor of the batch from this node too.
 bool may_outdate(const wire::Span& lost, const wire::Batch& batch, const Log& log) {
-    const wire::Span after{batch.end(), lost.to};
+    const wire::Span after{std::max(batch.end(), lost.from), lost.to};
     return after.from < after.to && (log.floor > after.from || log.done().count_lacking({&after, 1}) > 0);
+}
+
+// The smallest span that contains both. `some` may be unset.
+wire::Span joined(const wire::Span& some, const wire::Span& more) {
+    return some == wire::Span() ? more : wire::Span{std::min(some.from, more.from), std::max(some.to, more.to)};
 }
 
 // Nobody has signed a loss. So it may cast doubt on the batches up to `signed_end`, but not on later ones.
@@ -106,15 +111,25 @@ std::uint64_t Store::purge_retained(Log& log) {
 
 void Store::note_retained_loss(Log& log, const wire::Span& span, std::uint64_t healed_sum, const std::string& text) {
     wire::RetainedInventory& retained = log.inventory.retained;
-    const bool is_first = retained.lost == wire::Span();
-    retained.lost =
-        is_first ? span : wire::Span{std::min(retained.lost.from, span.from), std::max(retained.lost.to, span.to)};
+    retained.healed_sum = retained.lost == wire::Span() ? healed_sum : 0;
+    retained.lost = joined(retained.lost, span);
     retained.lost_ms = state_.now_ms();
-    retained.healed_sum = is_first ? healed_sum : 0;
     journal(log);
     state_.save_soon();
     listener_.on_incident({compaction_subject(log.id),
                            "log " + text_of(log.id) + ": " + text + ", so some topics may lack their last event"});
+}
+
+// The loss may go on beyond its span (see cut_after()), so the copy must reach to the publisher's end.
+bool Store::end_retained_loss(Log& log) {
+    wire::Span& lost = log.inventory.retained.lost;
+    if (lost == wire::Span() || log.floor > lost.from || log.copy != wire::CopyState::current) return false;
+    const wire::Span since{lost.from, std::max(lost.to, log.end)};
+    if (!log.tail.empty() || log.suspects > 0 || log.done().count_lacking({&since, 1}) > 0) return false;
+    lost = {};
+    journal(log);
+    state_.save_soon();
+    return true;
 }
 
 // A hole just above the floor is not a loss yet, because it may be filled.
@@ -175,7 +190,7 @@ void Store::merge_fetched(Log& log) {
     for (const RetainedBatch& fetched : std::span(log.fetched).first(job.fetched)) {
         const wire::Batch batch = *wire::read_batch(log.id, fetched.bytes);
         if (batch.end() <= log.purged() || !job.merged.add(batch, fetched.ticket, kAllTopics, 0)) continue;
-        if (may_outdate(fetched.lost, batch, log) && fetched.lost.to > inherited.to) inherited = fetched.lost;
+        if (may_outdate(fetched.lost, batch, log)) inherited = joined(inherited, fetched.lost);
     }
     if (inherited != wire::Span())
         note_retained_loss(log, cut_after(job.merged.summary().end, inherited), 0,
