@@ -58,6 +58,10 @@ bool Compaction::add(wire::Batch batch, base::ByteView ticket, std::span<const s
     return true;
 }
 
+bool Compaction::is_within(std::span<const std::string> patterns) const {
+    return std::ranges::all_of(topics_, [&](const auto& entry) { return wire::covers(patterns, entry.first); });
+}
+
 bool Compaction::uses(std::uint64_t source) const {
     return std::ranges::any_of(parts_, [&](const auto& entry) { return entry.second.sources.contains(source); });
 }

@@ -27,6 +27,7 @@ public:
     std::optional<wire::Position> limit(std::uint64_t bytes_max, std::size_t topics_max);
 
     [[nodiscard]] std::size_t topics() const { return topics_.size(); }
+    [[nodiscard]] bool is_within(std::span<const std::string> patterns) const;
     [[nodiscard]] bool uses(std::uint64_t source) const;
     [[nodiscard]] wire::Retained summary() const;
     [[nodiscard]] base::Bytes file() const;

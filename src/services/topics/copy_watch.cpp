@@ -130,7 +130,7 @@ void CopyWatch::add_retired(Issues& issues) const {
     if (holdings_.sole.empty()) return;
     std::set<std::string> tenants;
     for (const auto& [id, log] : store_.logs())
-        if (!log.inventory.events.empty()) tenants.insert(id.tenant);
+        if (!log.inventory.events.empty() || log.retained_bytes() > 0) tenants.insert(id.tenant);
     for (const std::string& tenant : tenants)
         if (holdings_.sole.may_contain(tenant) && wire::within_tenant(config_.keep, tenant).empty())
             issues["copies left of " + tenant] =

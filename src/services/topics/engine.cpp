@@ -133,11 +133,12 @@ void Engine::retire_unkept() {
     std::map<std::string, std::uint64_t> oldest_ms;
     for (const auto& [id, log] : store_.logs()) {
         if (id.publisher == self_ && !state_.has_kept(id.tenant)) continue;
-        std::uint64_t& oldest = oldest_ms.try_emplace(id.tenant, log.inventory.oldest_ms).first->second;
-        oldest = std::min(oldest, log.inventory.oldest_ms);
+        std::uint64_t& oldest = oldest_ms.try_emplace(id.tenant, log.oldest_copy_ms()).first->second;
+        oldest = std::min(oldest, log.oldest_copy_ms());
     }
     for (const wire::LogId& id : peer_gaps_.logs())
         oldest_ms.try_emplace(id.tenant, 0);
+    if (state_.keep() != config_.keep) store_.on_keep_changed();
     state_.set_keep(config_.keep, oldest_ms);
     for (const std::string& pattern : state_.retired())
         holdings_.retired.add(wire::tenant_of(pattern));

@@ -7,6 +7,12 @@ namespace grapevine::services::topics {
 
 namespace {
 
+void add_loss(wire::Retained& listed, const wire::Span& span) {
+    const wire::Span before = listed.lost == wire::Span() ? span : listed.lost;
+    listed.lost = {std::min(before.from, span.from), std::max(before.to, span.to)};
+    listed.is_loss_recent = true;
+}
+
 // Tells readers of last events that a newer one may have been left out, for lack of a grant or because it was not kept.
 void add_left_out(wire::Retained& listed, const Log& log, const wire::Patterns& patterns) {
     const auto is_wanted = [&](std::string_view topic) {
@@ -16,11 +22,7 @@ void add_left_out(wire::Retained& listed, const Log& log, const wire::Patterns& 
     wire::Position until = std::ranges::any_of(denied.topics, is_wanted) ? denied.until : wire::Position();
     for (const Extent& extent : log.extents)
         if (!extent.is_complete) until = std::max(until, extent.to);
-    if (until.offset == 0) return;
-    const wire::Span last{{until.epoch, until.offset - 1}, until};
-    const wire::Span before = listed.lost == wire::Span() ? last : listed.lost;
-    listed.lost = {std::min(before.from, last.from), std::max(before.to, last.to)};
-    listed.is_loss_recent = true;
+    if (until.offset > 0) add_loss(listed, {{until.epoch, until.offset - 1}, until});
 }
 
 }  // namespace
@@ -254,17 +256,25 @@ void Holder::refuse(LinkId link, Reader& reader, const base::Error& error) {
     finish(link, reader, wire::LogsRefused{error.message});
 }
 
+// Whether the reader wants topics that this node keeps no more, but may have events of.
+bool Holder::wants_retired(const Reader& reader, const Log& log) const {
+    const auto is_retired = [&](const std::string& pattern) {
+        const auto overlaps = [&](std::string_view retired) { return wire::overlaps(retired, pattern); };
+        return !wire::covers(config_.keep, pattern) && std::ranges::any_of(state_.retired(), overlaps);
+    };
+    return log.id.publisher != self_ && log.oldest_copy_ms() <= state_.retired_ms() &&
+           std::ranges::any_of(wire::within_tenant(reader.open->patterns, log.id.tenant), is_retired);
+}
+
 // A copy that has grown since its patterns were retired covers them only partially.
 Cover Holder::cover_of(const Reader& reader, const Log& log) const {
     if (log.id.publisher == self_) return Cover::all;
     if (reader.open->role == wire::ReaderRole::inspector && !log.inventory.denied.topics.empty()) return Cover::part;
-    const bool has_retired = log.inventory.oldest_ms <= state_.retired_ms();
     const bool has_grown = log.copy != wire::CopyState::idle || log.inventory.newest_ms > state_.retired_ms();
-    bool has_any = false, has_all = true;
+    bool has_any = wants_retired(reader, log), has_all = true;
     for (const std::string& pattern : wire::within_tenant(reader.open->patterns, log.id.tenant)) {
         const auto overlaps = [&](std::string_view kept) { return wire::overlaps(kept, pattern); };
-        has_any = has_any || std::ranges::any_of(config_.keep, overlaps) ||
-                  (has_retired && std::ranges::any_of(state_.retired(), overlaps));
+        has_any = has_any || std::ranges::any_of(config_.keep, overlaps);
         has_all =
             has_all && (wire::covers(config_.keep, pattern) || (!has_grown && wire::covers(state_.retired(), pattern)));
     }
@@ -280,6 +290,9 @@ void Holder::list(LinkId link, Reader& reader, const Log& log) {
     listed.branch_end = log.branch_end(log.floor);
     listed.lost = log.lost().spans(wire::kListedSpansMax);
     listed.retained = store_.list_retained(log);
+    // Whatever it has stored since its patterns were narrowed may have omitted a newer event of such a topic.
+    if (log.inventory.newest_ms > state_.retired_ms() && wants_retired(reader, log))
+        add_loss(listed.retained, {{}, log.end});
     if (reader.open->role == wire::ReaderRole::subscriber) {
         add_left_out(listed.retained, log, reader.open->patterns);
         // Unlike keepers, they also get what waits to be compacted, which can take long on a full disk.

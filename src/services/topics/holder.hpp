@@ -172,6 +172,7 @@ private:
     void finish(LinkId link, Reader& reader, const wire::LogFrame& last);
     void refuse(LinkId link, Reader& reader, const base::Error& error);
     [[nodiscard]] bool is_for(const Reader& reader, const wire::LogId& log) const;
+    [[nodiscard]] bool wants_retired(const Reader& reader, const Log& log) const;
     // How much of the reader's patterns this node's copy of the log covers.
     [[nodiscard]] Cover cover_of(const Reader& reader, const Log& log) const;
     struct Referral {

@@ -105,6 +105,11 @@ void Keeper::note_gap(const wire::LogId& log, const wire::Span& span) {
     holder_.on_changed(log, Holder::Urgency::now);
 }
 
+void Keeper::on_end_missed(const wire::LogId& id, const wire::Span& span) {
+    Log* log = id.publisher == self_ ? nullptr : store_.find(id);
+    if (log != nullptr && store_.note_missed_end(*log, span)) holder_.on_changed(id, Holder::Urgency::now);
+}
+
 void Keeper::on_listing(const Source& keeper) {
     peer_gaps_.on_listing(keeper);
     if (asked_.size() == wire::kKnownKeepersMax || !asked_.insert(keeper.info.id).second) return;

@@ -62,6 +62,7 @@ private:
         return publisher_.prepare_restore(batch, listed_end);
     }
     void on_lost_by_publisher(const wire::LogId& log, const wire::Span& span) override { note_gap(log, span); }
+    void on_end_missed(const wire::LogId& id, const wire::Span& span) override;
     [[nodiscard]] bool may_be_granted(Log& log);
     // If a retry of the log's denied topics is pending and the log is fully written, marks them for fetching.
     void retry_denied(Log& log);

@@ -126,6 +126,10 @@ struct Log {
     [[nodiscard]] const RetainedFile* compacted() const;
     [[nodiscard]] wire::Retained retained_summary() const;  // Without its losses.
     [[nodiscard]] std::uint64_t retained_bytes() const;
+    // Since when it has events whose patterns may be retired. Retained ones never expire, so they count as the oldest.
+    [[nodiscard]] std::uint64_t oldest_copy_ms() const {
+        return inventory.retained.has_unkept ? 0 : inventory.oldest_ms;
+    }
     // The smallest span with all events between the floor and `until` that this node does not have. It may be empty.
     [[nodiscard]] wire::Span unseen(wire::Position until) const;
     // No batch that ends before this position, or at it, is retained.

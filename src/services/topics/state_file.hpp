@@ -63,6 +63,7 @@ public:
     // Sets the patterns to keep, and retires the others. `oldest_ms` has the storage time of each tenant's oldest copy.
     void set_keep(const wire::Patterns& keep, const std::map<std::string, std::uint64_t>& oldest_ms);
     [[nodiscard]] bool has_kept(std::string_view tenant) const;
+    [[nodiscard]] const wire::Patterns& keep() const { return state_.keep; }
     [[nodiscard]] const wire::Patterns& retired() const { return state_.retired; }
     [[nodiscard]] std::uint64_t retired_ms() const { return state_.retired_ms; }
 

@@ -166,6 +166,10 @@ public:
     // Call if the file does not have the batch that the index says.
     void distrust_index(Log& log, LogFile file);
     [[nodiscard]] wire::Retained list_retained(const Log& log) const;
+    // Call at the start if the last run kept other patterns, before those are retired.
+    void on_keep_changed();
+    // Records as a loss that the log's last events are gone before this node had them. Returns whether that is news.
+    bool note_missed_end(Log& log, const wire::Span& span);
     // Forgets the log's loss if all events since its beginning are on disk now (rule 11). Returns whether it did.
     bool end_retained_loss(Log& log);
     // Adds a batch that another holder has retained.

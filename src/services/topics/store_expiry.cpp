@@ -99,6 +99,9 @@ void Store::expire_to(Log& log, wire::Position floor) {
     if (const wire::Position denied = log.inventory.denied.until;
         denied > log.purged() && denied <= floor && retains(log))
         note_retained_loss(log, {log.floor, denied}, 0, "events have expired that were left out for lack of a grant");
+    for (auto extent = log.extents.begin(); extent != log.extents.end() && extent->from < floor; ++extent)
+        if (!extent->is_complete && extent->to > log.purged() && retains(log))
+            note_retained_loss(log, {extent->from, extent->to}, 0, "events have expired that this node had left out");
     if (log.id.publisher != self_ && log.note_skipped(floor)) journal(log);
     wire::SegmentName tombstone{Segment::Kind::expired, 0, floor, floor.offset, 0, state_.now_ms()};
     tombstone.published_ms = last_published_ms(log, floor);

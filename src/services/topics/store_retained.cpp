@@ -120,6 +120,25 @@ void Store::note_retained_loss(Log& log, const wire::Span& span, std::uint64_t h
                            "log " + text_of(log.id) + ": " + text + ", so some topics may lack their last event"});
 }
 
+// The topics of omitted events are hidden, so any that has expired may have followed a retained one that was not kept.
+void Store::on_keep_changed() {
+    for (auto& [id, log] : logs_) {
+        if (log.retained.empty()) continue;
+        to_compact_.insert(id);  // That finds out which of its topics are kept now.
+        const bool have_new_expired =
+            log.tombstone && std::min(log.tombstone->stored_ms, log.inventory.oldest_ms) > state_.retired_ms();
+        if (log.inventory.retained.has_unkept && have_new_expired)
+            note_retained_loss(log, {{}, log.floor}, 0,
+                               "events have expired while it did not keep all retained topics");
+    }
+}
+
+bool Store::note_missed_end(Log& log, const wire::Span& span) {
+    if (!retains(log) || log.end <= log.purged() || span.to <= log.inventory.retained.lost.to) return false;
+    note_retained_loss(log, span, 0, "its newest events are gone from their publisher, and this node lacks them");
+    return true;
+}
+
 // The loss may go on beyond its span (see cut_after()), so the copy must reach to the publisher's end.
 bool Store::end_retained_loss(Log& log) {
     wire::Span& lost = log.inventory.retained.lost;
@@ -293,6 +312,7 @@ void Store::finish_compaction(Log& log) {
         std::tie(saved.serial, saved.bytes, saved.sum) = std::tuple(file.serial, file.bytes, file.sum);
         saved.topics = job.merged.topics();
     }
+    saved.has_unkept = log.id.publisher != self_ && !job.merged.is_within(config_.keep);
     for (const std::uint64_t serial : job.files)
         retire_merged(log, job, serial);
     if (saved.healed_sum != 0 && saved.healed_sum == saved.sum)

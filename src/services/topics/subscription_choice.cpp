@@ -258,6 +258,7 @@ void Subscription::report_lost_end(const wire::LogId& log, Track& track, const s
     report_lost(log, {cursor.done.end(), end});
     const Holding* own = sources[0]->info.id == log.publisher ? holding_of(*sources[0], log) : nullptr;
     if (own != nullptr && !own->lost.empty()) sink_.on_lost_by_publisher(log, own->lost.back());
+    if (own != nullptr && own->end > cursor.done.end()) sink_.on_end_missed(log, {cursor.done.end(), own->end});
 }
 
 void Subscription::report_lost_branches(const wire::LogId& log, Track& track, const std::vector<Source*>& sources) {

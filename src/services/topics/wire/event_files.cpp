@@ -117,12 +117,13 @@ void write_retained(Writer& out, const RetainedInventory& retained) {
         write(out, position);
     out.varint(retained.lost_ms);
     out.varint(retained.healed_sum);
+    out.boolean(retained.has_unkept);
 }
 
 RetainedInventory read_retained(Reader& in) {
-    const RetainedInventory retained{in.u64("serial"),  in.u64("bytes"),     in.u64("sum"),
-                                     in.u64("topics"),  read_position(in),   {read_position(in), read_position(in)},
-                                     in.u64("lost at"), in.u64("healed sum")};
+    const RetainedInventory retained{in.u64("serial"),  in.u64("bytes"),      in.u64("sum"),
+                                     in.u64("topics"),  read_position(in),    {read_position(in), read_position(in)},
+                                     in.u64("lost at"), in.u64("healed sum"), in.boolean("has unkept")};
     if (retained.serial > kStoredMsMax || retained.purged >= kBeyondAll) in.fail("retained", "is out of range");
     return retained;
 }

@@ -135,6 +135,7 @@ struct RetainedInventory {
     Span lost{};                                               // As in Retained.
     std::uint64_t lost_ms = 0;
     std::uint64_t healed_sum = 0;  // If not 0, that loss is made good once the file has this sum again.
+    bool has_unkept = false;       // The file has topics that the node no longer keeps.
     friend bool operator==(const RetainedInventory&, const RetainedInventory&) = default;
 };
 // The events of one log that a node has stored on disk.
