@@ -287,6 +287,7 @@ void Holder::list(LinkId link, Reader& reader, const Log& log) {
     const Cover cover = cover_of(reader, log);
     if (cover == Cover::none) return;
     wire::LogListed listed{log.id, log.spans(), log.end, log.copy, cover == Cover::part, log.revision};
+    listed.filter = listed.is_partial ? store_.filter_of(log) : 0;
     listed.branch_end = log.branch_end(log.floor);
     listed.lost = log.lost().spans(wire::kListedSpansMax);
     listed.retained = store_.list_retained(log);

@@ -70,6 +70,50 @@ TEST_F(RetainedEvents, ComeWithoutAGapIfTheNarrowedKeeperStillKeepsThemAll) {
         EXPECT_EQ(last_events("acme/**"), (Lines{"a1", "b2", "caught up"}));
 }
 
+TEST_F(RetainedEvents, ComeWithAGapIfKeepersAreSplitByTopicButNotIfTheyKeepTheSame) {
+    const auto narrow = [](const std::string& topic) {
+        return Config{.has_disk = true, .keep = {topic}, .retention_age = 1h, .keep_last = {topic}};
+    };
+    start(narrow("other/a")), start(narrow("other/a"));
+    publish(publisher_, {"a1"}, "other/a");
+    world_.run_for(2h);
+    EXPECT_EQ(last_events("other/**"), (Lines{"a1", "caught up"}));
+    start(narrow("other/b"));
+    publish(publisher_, {"b1"}, "other/b");
+    world_.run_for(2h);
+    const Lines lines = last_events("other/**");
+    EXPECT_EQ(std::ranges::count(lines, "missing 0..2"), 1);
+    EXPECT_EQ(std::ranges::count(lines, "complaint"), 1);
+    EXPECT_EQ(last_events("other/b"), (Lines{"b1", "caught up"}));
+}
+
+TEST_F(RetainedEvents, ComeWithoutAGapFromANewKeeperThatHasOnlyThem) {
+    hub_.config.keep_last = {"acme/a"};
+    restart(hub_);
+    publish(publisher_, {"x1"}, "acme/x");
+    world_.run_for(6h);
+    start(hub_.config);
+    for (const bool is_publisher_there : {true, false}) {
+        is_publisher_there ? world_.run_for(1min) : retire(publisher_);
+        for (int reader = 0; reader < 8; ++reader)
+            EXPECT_EQ(last_events("acme/a"), (Lines{"a1", "caught up"}));
+    }
+}
+
+TEST_F(RetainedEvents, ComeWithoutAGapOnceTheirDiskIsMountedAgain) {
+    world_.crash(hub_);
+    const auto all = hub_.disk.files;
+    const auto is_of_log = [](const auto& file) { return file.first.starts_with("acme/"); };
+    std::erase_if(hub_.disk.files, is_of_log);
+    restart(hub_);
+    EXPECT_EQ(last_events("acme/**").front(), "missing 0..2");
+    world_.crash(hub_);
+    std::erase_if(hub_.disk.files, is_of_log);
+    std::ranges::copy_if(all, std::inserter(hub_.disk.files, hub_.disk.files.end()), is_of_log);
+    restart(hub_);
+    EXPECT_EQ(last_events("acme/**"), (Lines{"a1", "b1", "caught up"}));
+}
+
 TEST_F(RetainedEvents, AreAtRiskAtAFormerKeeperWithoutASuccessor) {
     keep({});
     world_.run_for(2min);

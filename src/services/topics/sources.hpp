@@ -60,6 +60,7 @@ struct Holding {
     wire::Position confirmed{};       // What this keeper has confirmed to the publisher.
     std::uint64_t link = 0;           // The link on which the log was last listed.
     wire::Retained retained{};
+    std::uint64_t filter = 0;
     wire::Position retained_taken{};  // Up to here, this keeper has fetched those batches.
 
     [[nodiscard]] wire::Position end_with_gaps() const;

@@ -165,6 +165,7 @@ public:
     [[nodiscard]] const TopicIndex* index_of(Log& log);
     // Call if the file does not have the batch that the index says.
     void distrust_index(Log& log, LogFile file);
+    [[nodiscard]] std::uint64_t filter_of(const Log& log) const;
     [[nodiscard]] wire::Retained list_retained(const Log& log) const;
     // Call at the start if the last run kept other patterns, before those are retired.
     void on_keep_changed();
@@ -231,7 +232,6 @@ private:
     void submit(Purpose purpose, DiskOp op, const Log& log, const wire::SegmentName& name);
     void warn(const wire::LogId& log, const std::string& text);
     void count_topics(Log& log, const wire::Batch& batch);
-    [[nodiscard]] std::uint64_t filter_of(const Log& log) const;
     [[nodiscard]] Segment& segment_for(Log& log, const wire::Batch& batch, base::ByteView ticket);
     void place(Log& log, const wire::Batch& batch, base::Bytes bytes, const Extras& extras, std::uint64_t stored_ms);
     void write(Log& log);

@@ -180,7 +180,8 @@ void Store::look_for_lost_retained(Log& log) {
                            "its file of retained events is missing, older or cut short");
         to_compact_.insert(log.id);
     }
-    if (file != nullptr && had.purged != wire::Position() && file->serial != had.serial) to_compact_.insert(log.id);
+    const bool needs_look = had.purged != wire::Position() || had.healed_sum != 0;
+    if (file != nullptr && needs_look && file->serial != had.serial) to_compact_.insert(log.id);
 }
 
 // Compacted files come first, because they say which topics are retained already.

@@ -277,6 +277,7 @@ void Subscription::on_listed(Source& source, wire::LogListed& listed) {
     if (listed.retained.sum != holding.retained.sum && listed.retained.end <= holding.retained.end)
         holding.retained_taken = {};
     holding.retained = listed.retained;
+    holding.filter = listed.filter;
     holding.spans = std::move(listed.spans);
     holding.end = listed.end;
     holding.branch_end = listed.branch_end;

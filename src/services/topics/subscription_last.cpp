@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <tuple>
 
+#include "services/topics/log.hpp"
 #include "services/topics/subscription.hpp"
 
 namespace grapevine::services::topics {
@@ -67,19 +68,44 @@ Source* current_source(const wire::LogId& log, const std::vector<Source*>& sourc
     });
 }
 
-// A source that knows of last events before those of `current`, and has followed the log up to there; or null.
+// Whether the holder knows of last events before `reach`, and has followed the log up to there.
+bool has_older(const Holding& holding, wire::Position reach) {
+    return end_of(holding) >= reach && (holding.retained != wire::Retained() || reach_of(holding) < reach);
+}
+
+// The best source of last events before those of `current`, or null.
 Source* older_source(const wire::LogId& log, const std::vector<Source*>& sources, const Source& current) {
     const wire::Position reach = reach_of(current.logs.at(log));
     if (reach.offset == 0) return nullptr;
     Source* best = best_of(log, sources, [&](const Source& source) {
         const Holding& holding = source.logs.at(log);
-        const bool is_fit =
-            end_of(holding) >= reach && (holding.retained != wire::Retained() || reach_of(holding) < reach);
         const std::tuple rank(!retains(holding), holding.is_partial, holding.retained.purged,
                               holding.retained.lost != wire::Span(), &source != &current, reach_of(holding));
-        return is_fit ? std::optional(rank) : std::nullopt;
+        return has_older(holding, reach) ? std::optional(rank) : std::nullopt;
     });
     return best != &current ? best : nullptr;
+}
+
+// Whether another source has older last events of topics that the partial one may not keep.
+bool is_split(const wire::LogId& log, const std::vector<Source*>& sources, const Holding& older, wire::Position reach) {
+    return older.is_partial && std::ranges::any_of(sources, [&](const Source* source) {
+               const auto other = source->is_listed ? source->logs.find(log) : source->logs.end();
+               return other != source->logs.end() && other->second.filter != older.filter &&
+                      (retains(other->second) || has_older(other->second, reach));
+           });
+}
+
+// A keeper that has only copied retained batches knows no end of the log. Its batches are the last ones up to the end
+// that a keeper with the same ones knows, or knew before it went.
+wire::Position end_of_retained(const wire::LogId& log, const std::vector<Source*>& sources, const Holding& holding) {
+    if (holding.end != wire::Position() || !retains(holding)) return {};
+    wire::Position end = std::max(holding.retained.end, holding.branch_end);
+    for (const Source* source : sources) {
+        const auto other = source->is_listed ? source->logs.find(log) : source->logs.end();
+        if (other != source->logs.end() && other->second.spans.empty() && other->second.retained == holding.retained)
+            end = std::max(end, other->second.end);
+    }
+    return end;
 }
 
 }  // namespace
@@ -113,8 +139,14 @@ void Subscription::choose_last(const wire::LogId& log, Track& track, const std::
     if (!cursor_.logs.contains(log) && !make_cursor_room()) return;
     cursor_.logs.try_emplace(log, wire::LogCursor{.is_starting = true});
     if (!track.has_older_last) note_owed_last(log, older != nullptr ? older->logs.at(log) : *holding);
-    if (older != nullptr && !track.has_older_last) return read_last(log, track, *older, reach_of(*holding));
-    read_last(log, track, *current, wire::kBeyondAll);
+    if (older == nullptr || track.has_older_last) return read_last(log, track, *current, wire::kBeyondAll);
+    const wire::Position reach = reach_of(*holding);
+    if (is_split(log, sources, older->logs.at(log), reach) && cursor_.logs.at(log).gap_end < reach) {
+        sink_.take(Complaint{older->info.id, "it has only some of the last events of log " + text_of(log) +
+                                                 "; a narrower pattern reads the others"});
+        report_gap(log, {{}, reach}, GapReason::missing);
+    }
+    read_last(log, track, *older, reach);
 }
 
 void Subscription::read_last(const wire::LogId& log, Track& track, Source& source, wire::Position until) {
@@ -221,6 +253,8 @@ void Subscription::end_last(Source& source, const wire::LogId& log, wire::Positi
     if (!cursor.is_starting) return void(cursor.owed_last = {});
     track.has_older_last = until != wire::kBeyondAll;
     if (track.has_older_last) return;
+    if (holding != source.logs.end())
+        start = std::max(start, end_of_retained(log, sources_.of(log.publisher), holding->second));
     cursor = {
         wire::RunSet({{}, std::max(proven, cursor.done.end())}), start, cursor.listed, {}, false, cursor.owed_last};
 }

@@ -160,8 +160,9 @@ void fields_of(auto& io, T& frame) {
         io.text(frame.tenant, kNameMax, check_topic);
     } else if constexpr (kIsFrame<T, LogListed>) {
         fields_of_list(io, frame.spans, 0, kListedSpansMax);
-        io(frame.end), io.choice(frame.state, CopyState::current), io.flag(frame.is_partial), io(frame.revision);
-        io(frame.branch_end), fields_of_list(io, frame.lost, 0, kListedSpansMax);
+        io(frame.end), io.choice(frame.state, CopyState::current), io.flag(frame.is_partial);
+        if (frame.is_partial) io(frame.filter);
+        io(frame.revision), io(frame.branch_end), fields_of_list(io, frame.lost, 0, kListedSpansMax);
         if (io.goes_on(frame.retained != Retained())) {
             io(frame.retained.end), io(frame.retained.sum);
             fields_of_part(io, frame.retained.lost), io.flag(frame.retained.is_loss_recent), io(frame.retained.purged);

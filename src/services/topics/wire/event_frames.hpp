@@ -124,6 +124,7 @@ struct LogListed {
     Position branch_end{};
     std::vector<Span> lost{};  // Events lost before expiry by the holder or an absent keeper. Bounded like `spans`.
     Retained retained{};       // Left out on the wire if there is none.
+    std::uint64_t filter = 0;  // If it is partial: a hash of the patterns that it keeps of the tenant.
     friend bool operator==(const LogListed&, const LogListed&) = default;
 };
 struct ListEnd {
