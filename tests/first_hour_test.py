@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """What somebody types first, beside a running `grapevine up`: every command answers, or says what to type."""
 
+import itertools
 import json
 import os
 import pty
@@ -28,11 +29,13 @@ def ls_shows_the_whole_fabric(home):
         def listed():
             code, out, err = cli.run(home, "ls")
             assert code == 0 and err == "", (code, err)
-            return [line.split()[0] for line in out.splitlines()[1:]]
+            # On a busy machine, health issues can follow the table. Those of a node are indented below its name.
+            rows = itertools.takewhile(lambda line: not line.endswith(":") and line[0] != " ", out.splitlines()[1:])
+            return [line.split()[0] for line in rows]
 
         cli.wait_until(lambda: set(nodes) <= set(listed()), 20, "both meshes in one table")
         names = listed()
-        assert len(names) == len(set(names)), "each node once"
+        assert len(names) == len(set(names)), ("each node once", names)
         code, out, _ = cli.run(home, "ls", "--json", "--node", "mesh2")
         assert code == 0 and {row["mesh"] for row in json.loads(out)["nodes"]} == {"mesh2"}, out
         # A process that stands still is seen by nobody but the system.
