@@ -8,8 +8,7 @@ namespace grapevine::services::topics {
 namespace {
 
 void add_loss(wire::Retained& listed, const wire::Span& span) {
-    const wire::Span before = listed.lost == wire::Span() ? span : listed.lost;
-    listed.lost = {std::min(before.from, span.from), std::max(before.to, span.to)};
+    listed.lost = enclosing(listed.lost, span);
     listed.is_loss_recent = true;
 }
 

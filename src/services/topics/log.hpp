@@ -157,6 +157,11 @@ inline bool is_between_epochs(const wire::Span& span) {
     return span.from.offset == span.to.offset;
 }
 
+// The smallest span that contains both. `some` may be unset.
+inline wire::Span enclosing(const wire::Span& some, const wire::Span& more) {
+    return some == wire::Span() ? more : wire::Span{std::min(some.from, more.from), std::max(some.to, more.to)};
+}
+
 // Truncates the spans at `end`.
 void cut(std::vector<wire::Span>& spans, wire::Position end);
 

@@ -27,11 +27,6 @@ bool may_outdate(const wire::Span& lost, const wire::Batch& batch, const Log& lo
     return after.from < after.to && (log.floor > after.from || log.done().count_lacking({&after, 1}) > 0);
 }
 
-// The smallest span that contains both. `some` may be unset.
-wire::Span joined(const wire::Span& some, const wire::Span& more) {
-    return some == wire::Span() ? more : wire::Span{std::min(some.from, more.from), std::max(some.to, more.to)};
-}
-
 // Nobody has signed a loss. So it may cast doubt on the batches up to `signed_end`, but not on later ones.
 wire::Span cut_after(wire::Position signed_end, const wire::Span& lost) {
     return {std::min(lost.from, signed_end), std::min(lost.to, {signed_end.epoch, signed_end.offset + 1})};
@@ -112,7 +107,7 @@ std::uint64_t Store::purge_retained(Log& log) {
 void Store::note_retained_loss(Log& log, const wire::Span& span, std::uint64_t healed_sum, const std::string& text) {
     wire::RetainedInventory& retained = log.inventory.retained;
     retained.healed_sum = retained.lost == wire::Span() ? healed_sum : 0;
-    retained.lost = joined(retained.lost, span);
+    retained.lost = enclosing(retained.lost, span);
     retained.lost_ms = state_.now_ms();
     journal(log);
     state_.save_soon();
@@ -210,7 +205,7 @@ void Store::merge_fetched(Log& log) {
     for (const RetainedBatch& fetched : std::span(log.fetched).first(job.fetched)) {
         const wire::Batch batch = *wire::read_batch(log.id, fetched.bytes);
         if (batch.end() <= log.purged() || !job.merged.add(batch, fetched.ticket, kAllTopics, 0)) continue;
-        if (may_outdate(fetched.lost, batch, log)) inherited = joined(inherited, fetched.lost);
+        if (may_outdate(fetched.lost, batch, log)) inherited = enclosing(inherited, fetched.lost);
     }
     if (inherited != wire::Span())
         note_retained_loss(log, cut_after(job.merged.summary().end, inherited), 0,
