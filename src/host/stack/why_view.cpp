@@ -62,13 +62,20 @@ std::string ending_of(const StackView& view, const Why& why) {
     return out + ", " + seconds_text(view.now() - event->last) + " ago" + doubt_of(view, *event);
 }
 
+// Appends the obstacle, if any, to `text`.
+std::string with_obstacle(std::string text, const Why& why) {
+    const std::string obstacle = text_of(why.obstacle);
+    return obstacle.empty() ? text : std::move(text) + "; " + obstacle;
+}
+
 // A shorter description of how the member departed, for the sender of a message to it.
 std::string shorter_ending_of(const StackView& view, const Why& why) {
     const bool is_any = !why.id || (why.asked != why.name && why.asked != why.id->hex());
     const std::string who = is_any ? "the last one, " + base::printable(why.name) + ',' : "it";
-    if (why.acquaintance == Acquaintance::met && why.admitted_seen && text_of(why.obstacle).empty())
-        return who + " is admitted but away; this node last saw it at " +
-               admission::utc_text(why.admitted_seen->unix_ms / 1000);
+    if (why.acquaintance == Acquaintance::met && why.admitted_seen)
+        return with_obstacle(who + " is admitted but away; this node last saw it at " +
+                                 admission::utc_text(why.admitted_seen->unix_ms / 1000),
+                             why);
     const HistoryEvent* event = why.history ? last_end(*why.history) : nullptr;
     if (why.acquaintance != Acquaintance::gone || event == nullptr) return {};
     const std::string ago = ' ' + seconds_text(view.now() - event->last) + " ago";
@@ -90,12 +97,6 @@ std::string connection_text(const Why& why) {
         std::ranges::any_of(why.paths, [](const auto& path) { return path.row.is_active && path.row.is_doubted; });
     return (is_doubted ? "waiting for an answer over " : "connected over ") + up->remote_text + ", last packet " +
            seconds_text(up->silence) + " ago";
-}
-
-// Appends the obstacle, if any, to `text`.
-std::string with_obstacle(std::string text, const Why& why) {
-    const std::string obstacle = text_of(why.obstacle);
-    return obstacle.empty() ? text : std::move(text) + "; " + obstacle;
 }
 
 std::string contact_text(const StackView& view, const node::Contact& contact) {
