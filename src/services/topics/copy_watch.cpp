@@ -18,7 +18,7 @@ CopyWatch::CopyWatch(const Parts& parts, AwayKeepers away)
       away_(std::move(away)) {}
 
 void CopyWatch::look_soon() {
-    if (!look_at_) look_at_ = port_.now() + kCopiesLookedAt;
+    look_at_ = base::earliest(look_at_, port_.now() + kCopiesLookedAt);
 }
 
 void CopyWatch::on_copy_changed(const Log& log) {
@@ -27,6 +27,10 @@ void CopyWatch::on_copy_changed(const Log& log) {
     Hole& hole = holes_[log.id];
     if (events > std::exchange(hole.events, events)) hole.since = port_.now();
     look_soon();
+}
+
+void CopyWatch::on_retained_changed(const Log& log) {
+    if (store_.loss_recent_for(log) ? doubted_.insert(log.id).second : doubted_.erase(log.id) > 0) look_soon();
 }
 
 // Logs at most one warning a minute for each subject.
@@ -139,6 +143,22 @@ void CopyWatch::add_retired(Issues& issues) const {
                 "with the same patterns and retention, or purge the tenant here";
 }
 
+// The incident names the cause, so it comes first.
+void CopyWatch::add_retained_losses(Issues& issues) {
+    std::erase_if(doubted_, [&](const wire::LogId& id) {
+        const Log* log = store_.find(id);
+        const auto left = log != nullptr ? store_.loss_recent_for(*log) : std::nullopt;
+        if (!left) return true;
+        look_at_ = base::earliest(look_at_, port_.now() + *left);
+        issues.try_emplace(retained_subject(id),
+                           "log " + text_of(id) +
+                               ": this keeper has lost or missed events, so some topics may lack their last event. "
+                               "Publish those values again. Readers of last events get a gap for a week, or until "
+                               "another keeper has made up for the loss");
+        return false;
+    });
+}
+
 void CopyWatch::on_deadline() {
     if (!look_at_ || *look_at_ > port_.now()) return;
     look_at_.reset();
@@ -148,6 +168,7 @@ void CopyWatch::on_deadline() {
     for (const auto& [subject, incident] : incidents_)
         issues[subject] = incident.first;
     add_retired(issues);
+    add_retained_losses(issues);
     const bool waits = add_own_logs(issues), is_away = add_away_keepers(issues), has_holes = add_holes(issues);
     if (add_lagging_keepers(issues) || waits || is_away || has_holes || !incidents_.empty()) look_soon();
     for (const auto& [subject, text] : shown_)

@@ -7,7 +7,8 @@
 //  2. on a keeper, when another keeper of its tenants has been absent for as long, or when it has lost events or has a
 //     hole. If no node has those events, the issue is cleared after kIncidentShownFor; the metric stays;
 //  3. for an incident, such as a damaged file, for kIncidentShownFor;
-//  4. on a node with copies of a tenant that it no longer keeps, until a keeper has taken them over.
+//  4. on a node with copies of a tenant that it no longer keeps, until a keeper has taken them over;
+//  5. on a keeper, for as long as all readers of last events are told of a loss (store.hpp, rule 11).
 //
 // The checks run every kCopiesLookedAt, and only while one of these conditions may hold.
 
@@ -45,6 +46,7 @@ public:
     void look_now() { look_at_ = port_.now(); }
     // Call when a copy of a log may have gained a hole.
     void on_copy_changed(const Log& log);
+    void on_retained_changed(const Log& log);
     void on_incident(const Incident& incident);
 
     [[nodiscard]] bool has_issues() const { return !shown_.empty(); }
@@ -66,6 +68,7 @@ private:
     };
 
     void add_retired(Issues& issues) const;
+    void add_retained_losses(Issues& issues);
     // Each returns true if another check is needed.
     bool add_own_logs(Issues& issues) const;
     bool add_lagging_keepers(Issues& issues);
@@ -80,6 +83,7 @@ private:
     const wire::Holdings& holdings_;
     AwayKeepers away_;
     std::map<wire::LogId, Hole> holes_;
+    std::set<wire::LogId> doubted_;                                 // Logs with a recent loss of retained events.
     std::map<std::pair<std::string, base::EndpointId>, Lag> lags_;  // By tenant and keeper.
     std::map<base::EndpointId, base::TimePoint> away_since_;
     std::map<std::string, std::pair<std::string, base::TimePoint>> incidents_;  // By subject: a few for each tenant.

@@ -113,6 +113,7 @@ void Engine::on_loaded() {
     for (const auto& [id, log] : store_.logs()) {
         if (id.publisher == self_) holdings_.publishes.add(id.tenant);
         if (is_healed(id)) watch_.on_copy_changed(log);
+        watch_.on_retained_changed(log);
     }
     retire_unkept();
     find_sole_copies();
@@ -138,7 +139,7 @@ void Engine::retire_unkept() {
     }
     for (const wire::LogId& id : peer_gaps_.logs())
         oldest_ms.try_emplace(id.tenant, 0);
-    if (state_.keep() != config_.keep) store_.on_keep_changed();
+    store_.review_retained(state_.keep() != config_.keep);
     state_.set_keep(config_.keep, oldest_ms);
     for (const std::string& pattern : state_.retired())
         holdings_.retired.add(wire::tenant_of(pattern));
@@ -227,14 +228,16 @@ void Engine::on_appended(const Log& log) {
 void Engine::on_compacted(const Log& log) {
     holder_.on_changed(log.id, Holder::Urgency::now);
     if (!holdings_.sole.empty()) is_sole_stale_ = true;
-    if (keeping_) keeping_->tell_kept(log.id);
+    if (keeping_) keeping_->on_compacted(log.id);
 }
 
 void Engine::on_changed(Log& log, Store::Change change) {
     using enum Store::Change;
     if (change == indexed || change == cleared) holder_.on_indexed(log.id);
     if (change == indexed) return;
+    if (change == compacted || change == doubted) watch_.on_retained_changed(log);
     if (change == compacted) return on_compacted(log);
+    if (change == doubted) return holder_.on_changed(log.id, Holder::Urgency::now);
     publisher_.on_changed(log, change);
     if (change == appended) return on_appended(log);
     if (change == revised) holder_.on_changed(log.id, Holder::Urgency::now);

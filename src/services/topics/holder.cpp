@@ -291,7 +291,8 @@ void Holder::list(LinkId link, Reader& reader, const Log& log) {
     listed.lost = log.lost().spans(wire::kListedSpansMax);
     listed.retained = store_.list_retained(log);
     // Whatever it has stored since its patterns were narrowed may have omitted a newer event of such a topic.
-    if (log.inventory.newest_ms > state_.retired_ms() && wants_retired(reader, log))
+    const bool has_unkept = wants_retired(reader, log) || (cover == Cover::part && log.inventory.retained.has_unkept);
+    if (has_unkept && !wire::within_tenant(config_.keep, log.id.tenant).empty() && log.has_omitted())
         add_loss(listed.retained, {{}, log.end});
     if (reader.open->role == wire::ReaderRole::subscriber) {
         add_left_out(listed.retained, log, reader.open->patterns);

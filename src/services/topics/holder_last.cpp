@@ -106,15 +106,18 @@ void Holder::fetch_retained(LinkId link, Reader& reader, std::uint64_t number, c
 void Holder::send_retained(LinkId link, Reader& reader, std::uint64_t number, base::ByteView file) {
     Read& read = reader.reads.at(number);
     Log& log = *store_.find(read.log);
+    std::vector<std::pair<base::ByteView, base::Bytes>> batches;
     const bool is_intact =
         wire::each_batch(log.id, file, log.retained_summary().end, [&](const wire::StoredBatch& stored) {
-            if (stored.place.end <= *read.last_after) return;
-            const base::Bytes bytes = wire::filtered(stored.batch, reader.open->patterns);
-            send_ticket(link, number, read, stored.ticket);
-            links_.send_batch(link, number, bytes);
-            counters_.bytes_sent += bytes.size();
+            if (stored.place.end > *read.last_after)
+                batches.emplace_back(stored.ticket, wire::filtered(stored.batch, reader.open->patterns));
         });
-    if (!is_intact) store_.check_retained(log);
+    if (!is_intact && store_.distrust_retained(log)) return;  // The keeper must learn of the loss first.
+    for (const auto& [ticket, bytes] : batches) {
+        send_ticket(link, number, read, ticket);
+        links_.send_batch(link, number, bytes);
+        counters_.bytes_sent += bytes.size();
+    }
     send_begin(link, reader, number);
 }
 
@@ -122,7 +125,10 @@ void Holder::send_last_batch(LinkId link, Reader& reader, std::uint64_t number, 
                              const wire::Batch& batch) {
     Read& read = reader.reads.at(number);
     const Log& log = *store_.find(read.log);
+    // It may have kept a topic without having recorded that. Then its listing has not warned of a newer event.
+    const bool hides_unkept = log.has_omitted() && !wants_retired(reader, log) && !log.inventory.retained.has_unkept;
     const base::Bytes bytes = wire::filtered_by(batch, [&](std::string_view topic) {
+        if (hides_unkept && log.id.publisher != self_ && !wire::covers(config_.keep, topic)) return false;
         const TopicIndex::Entry* newest = log.index->find(topic);
         return newest != nullptr && newest->place.end == batch.end() && wire::covers(reader.open->patterns, topic);
     });

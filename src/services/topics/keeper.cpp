@@ -54,7 +54,7 @@ bool Keeper::follow(const wire::LogId& id, wire::CopyState state) {
     wire::CopyState& copy = (*log)->copy;
     const wire::CopyState now = !room || state == wire::CopyState::idle ? wire::CopyState::idle : std::max(state, copy);
     if (std::exchange(copy, now) != now) holder_.on_changed(id, Holder::Urgency::now);
-    review_loss(**log);
+    store_.end_retained_loss(**log);
     store_.forget_if_empty(id);
     return room;
 }
@@ -107,7 +107,7 @@ void Keeper::note_gap(const wire::LogId& log, const wire::Span& span) {
 
 void Keeper::on_end_missed(const wire::LogId& id, const wire::Span& span) {
     Log* log = id.publisher == self_ ? nullptr : store_.find(id);
-    if (log != nullptr && store_.note_missed_end(*log, span)) holder_.on_changed(id, Holder::Urgency::now);
+    if (log != nullptr) store_.note_missed_end(*log, span);
 }
 
 void Keeper::on_listing(const Source& keeper) {
@@ -123,11 +123,7 @@ void Keeper::on_listing(const Source& keeper) {
 
 void Keeper::on_written(Log& log) {
     retry_denied(log);
-    review_loss(log);
-}
-
-void Keeper::review_loss(Log& log) {
-    if (store_.end_retained_loss(log)) holder_.on_changed(log.id, Holder::Urgency::now);
+    store_.end_retained_loss(log);
 }
 
 void Keeper::retry_denied(Log& log) {
@@ -141,9 +137,18 @@ wire::Retained Keeper::retained(const wire::LogId& id) {
     return own;
 }
 
-void Keeper::retain(const wire::Batch& batch, base::ByteView ticket, const wire::Span& lost) {
-    if (const auto log = store_.find_or_add(batch.log))
-        store_.retain(**log, {{ticket.begin(), ticket.end()}, {batch.bytes.begin(), batch.bytes.end()}, lost});
+void Keeper::retain(const wire::Batch& batch, base::ByteView ticket, const wire::Retained& other) {
+    const auto log = store_.find_or_add(batch.log);
+    if (!log) return;
+    const wire::Span unfollowed{std::max(batch.end(), other.followed.to), (*log)->followed().from};
+    const wire::Span lost = unfollowed.from < unfollowed.to ? enclosing(other.lost, unfollowed) : other.lost;
+    store_.retain(**log, {{ticket.begin(), ticket.end()}, {batch.bytes.begin(), batch.bytes.end()}, lost});
+}
+
+void Keeper::on_all_retained(const wire::LogId& id, const wire::Retained& other) {
+    Log* log = id.publisher == self_ ? nullptr : store_.find(id);
+    if (log != nullptr && store_.follow_with(*log, other, other.sum == retained(id).sum))
+        holder_.on_changed(id, Holder::Urgency::idle);
 }
 
 bool Keeper::has_stored(const wire::LogId& id, std::span<const wire::Span> spans) {

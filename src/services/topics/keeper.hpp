@@ -66,11 +66,11 @@ private:
     [[nodiscard]] bool may_be_granted(Log& log);
     // If a retry of the log's denied topics is pending and the log is fully written, marks them for fetching.
     void retry_denied(Log& log);
-    void review_loss(Log& log);
     void note_gap(const wire::LogId& log, const wire::Span& span);
     void on_listing(const Source& keeper) override;
     [[nodiscard]] wire::Retained retained(const wire::LogId& id) override;
-    void retain(const wire::Batch& batch, base::ByteView ticket, const wire::Span& lost) override;
+    void retain(const wire::Batch& batch, base::ByteView ticket, const wire::Retained& other) override;
+    void on_all_retained(const wire::LogId& id, const wire::Retained& other) override;
     [[nodiscard]] bool has_stored(const wire::LogId& id, std::span<const wire::Span> spans) override;
 
     const wire::Patterns& keep_;

@@ -8,16 +8,18 @@ namespace {
 // Keepers with little room crash, are cut off, run out of disk and are wiped, while a reader stops and resumes. In the
 // end that reader and a new one have the newest event of each topic. If the publishers let their events expire too,
 // some can be lost. The first reader then begins anew at times, and must have a gap, or all that the new one gets.
+// If keepers are also restored and narrowed, a new reader gets a gap, or no value that is not the newest.
 // GRAPEVINE_SEEDS=FIRST..LAST runs other seeds.
 class LastHistory {
 public:
-    enum class Publishers : std::uint8_t { keep, forget };
+    enum class Kind : std::uint8_t { publishers_keep, publishers_forget, keepers_are_restored };
 
-    LastHistory(std::uint64_t seed, Publishers publishers)
+    LastHistory(std::uint64_t seed, Kind kind)
         : world_(seed),
           rng_(world_.rng),
-          do_publishers_forget_(publishers == Publishers::forget),
-          keepers_(do_publishers_forget_ ? 1 : 1 + rng_.index(3)) {
+          do_publishers_forget_(kind != Kind::publishers_keep),
+          are_keepers_restored_(kind == Kind::keepers_are_restored),
+          keepers_(kind == Kind::publishers_forget ? 1 : 1 + rng_.index(3)) {
         world_.disk_time = rng_.chance(0.3) ? 200ms : 3ms;
         world_.window = rng_.chance(0.3) ? 2048 : 65536;
         for (std::size_t i = 0; i < keepers_; ++i)
@@ -41,6 +43,7 @@ public:
                 world_.set_cut(a, b, false);
         }
         world_.run_for(3min);
+        if (are_keepers_restored_) return check_each_keeper();
         read(follower_, SIZE_MAX, 1min);
         if (do_publishers_forget_) return compare_with_new_reader();
         EXPECT_TRUE(follower_.has_gap || follower_.values == newest_);
@@ -71,8 +74,28 @@ private:
             EXPECT_TRUE(follower_.has_gap || follower_.values[topic] >= value) << topic.second;
     }
 
+    void check_each_keeper() {
+        for (std::size_t i = 0; i < keepers_; world_.crash(world_.node(i++))) {
+            Reader fresh;
+            read(fresh, SIZE_MAX, 1min);
+            for (const auto& [topic, value] : fresh.values)
+                EXPECT_TRUE(fresh.has_gap || value == newest_.at(topic)) << topic.second;
+            world_.run_for(rng_.between({}, 30min));
+        }
+    }
+
+    void restore_or_narrow(World::Node& keeper) {
+        world_.crash(keeper);
+        const std::uint64_t roll = rng_.below(4);
+        if (roll == 0) backups_[keeper.index] = keeper.disk.files;
+        if (roll == 1) keeper.disk.files = backups_[keeper.index];
+        keeper.config.keep = roll == 2 ? wire::Patterns{"a/0", "a/1"} : wire::Patterns{"a/**"};
+        world_.start(keeper);
+    }
+
     void act() {
         World::Node& keeper = world_.node(rng_.index(keepers_));
+        if (are_keepers_restored_ && rng_.chance(0.08)) return restore_or_narrow(keeper);
         const std::uint64_t roll = rng_.below(100);
         if (roll < 55) return publish(publisher(rng_.index(2)));
         if (do_publishers_forget_ && roll < 58) follower_ = {};
@@ -121,19 +144,26 @@ private:
 
     World world_;
     base::Rng& rng_;
-    bool do_publishers_forget_;
+    bool do_publishers_forget_, are_keepers_restored_;
     std::size_t keepers_;
     std::uint64_t count_ = 0;
     Values newest_;
     Reader follower_;
+    std::map<std::size_t, decltype(World::Node::disk.files)> backups_;
 };
+
+TEST(LastHistories, ThatOnceGaveAnOlderValueWithoutAGap) {
+    for (const std::uint64_t seed : {16U, 99U, 302U, 471U, 531U, 540U, 704U, 1010U, 1672U, 2184U, 2991U, 4208U})
+        LastHistory(seed, LastHistory::Kind::keepers_are_restored).run();
+}
 
 TEST(LastHistories, EndWithTheNewestEventOfEachTopic) {
     const auto [first, last] = seeds_to_run(25);
     for (std::uint64_t seed = first; seed <= last; ++seed) {
         SCOPED_TRACE("GRAPEVINE_SEEDS=" + std::to_string(seed) + ".." + std::to_string(seed));
-        for (const auto publishers : {LastHistory::Publishers::keep, LastHistory::Publishers::forget})
-            LastHistory(seed, publishers).run();
+        using enum LastHistory::Kind;
+        for (const auto kind : {publishers_keep, publishers_forget, keepers_are_restored})
+            LastHistory(seed, kind).run();
     }
 }
 

@@ -168,16 +168,33 @@ std::uint64_t Log::retained_bytes() const {
     return sum;
 }
 
-// Events from before the first one that this node has ever stored do not count.
+bool Log::is_compacted() const {
+    return std::ranges::all_of(retained, [&](const auto& entry) { return entry.first == inventory.retained.serial; });
+}
+
+bool Log::has_omitted() const {
+    return (tombstone && tombstone->filter != 0) ||
+           std::ranges::any_of(segments, [](const auto& entry) { return entry.second.filter != 0; });
+}
+
+wire::Span Log::followed() const {
+    const wire::Span& saved = inventory.retained.followed;
+    const bool has_older = !inventory.events.empty() && inventory.events.runs().front().from < saved.from;
+    return saved.to >= floor && !has_older ? saved : wire::Span{floor, floor};
+}
+
+// A node that has followed nothing answers only for the events from the first one that it has stored.
 wire::Span Log::unseen(wire::Position until) const {
-    wire::Position reached = floor;
-    if (floor == wire::Position()) reached = inventory.events.empty() ? until : inventory.events.runs().front().from;
+    wire::Position reached = followed().to;
+    if (reached == wire::Position()) reached = inventory.events.empty() ? until : inventory.events.runs().front().from;
     wire::Span all;
     const auto add_until = [&](wire::Position to) {
         if (reached < to) all = {all == wire::Span() ? reached : all.from, to};
     };
-    for (auto extent = extents.begin(); extent != extents.end() && extent->from < until; reached = (extent++)->to)
+    for (auto extent = extents.begin(); extent != extents.end() && extent->from < until; ++extent) {
         add_until(extent->previous_end());
+        reached = std::max(reached, extent->to);
+    }
     add_until(until);
     return all;
 }

@@ -50,11 +50,12 @@ struct Segment : wire::SegmentName {
 // A file of retained batches, or an expired segment that will be compacted into one.
 struct RetainedFile : wire::SegmentName {
     std::uint64_t bytes = 0;
+    bool is_damage_known = false;  // Its damaged events were fetched again, or were noted as lost when they expired.
 };
 // A retained batch that is in memory.
 struct RetainedBatch {
     base::Bytes ticket, bytes;
-    wire::Span lost{};  // What its source has lost. A newer event of its topics may have been among that.
+    wire::Span lost{};  // What its source has lost, or neither has followed. That may have had a newer event.
 };
 
 struct Extent : wire::Run {
@@ -128,9 +129,15 @@ struct Log {
     [[nodiscard]] std::uint64_t retained_bytes() const;
     // Since when it has events whose patterns may be retired. Retained ones never expire, so they count as the oldest.
     [[nodiscard]] std::uint64_t oldest_copy_ms() const {
-        return inventory.retained.has_unkept ? 0 : inventory.oldest_ms;
+        return inventory.retained.has_unkept || !is_compacted() ? 0 : inventory.oldest_ms;
     }
-    // The smallest span with all events between the floor and `until` that this node does not have. It may be empty.
+    // Whether the inventory describes all retained batches. If not, a compaction is due.
+    [[nodiscard]] bool is_compacted() const;
+    // Whether events were left out because their topics were not kept. Those that have expired count, if it compacts.
+    [[nodiscard]] bool has_omitted() const;
+    // The expired events that this node, or one whose retained batches it has, has compacted or noted as lost.
+    [[nodiscard]] wire::Span followed() const;
+    // The smallest span with all events between followed() and `until` that this node does not have. It may be empty.
     [[nodiscard]] wire::Span unseen(wire::Position until) const;
     // No batch that ends before this position, or at it, is retained.
     [[nodiscard]] wire::Position purged() const { return std::max(purge_until, inventory.retained.purged); }

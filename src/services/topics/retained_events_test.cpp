@@ -41,6 +41,29 @@ TEST_F(RetainedEvents, ComeWithAGapOnceANarrowedKeeperMayHaveLeftOutANewerOne) {
     EXPECT_EQ(last_events("acme/a"), (Lines{"missing 0..4", "a1", "caught up"}));
 }
 
+TEST_F(RetainedEvents, ComeWithoutAGapIfTheNarrowedKeeperHasLeftOutNothing) {
+    keep({"acme/b"});
+    publish(publisher_, {"b2"}, "acme/b");
+    world_.run_for(6h);
+    for (int round = 0; round < 2; ++round, keep({"acme/**"}))
+        EXPECT_EQ(last_events("acme/a"), (Lines{"a1", "caught up"}));
+}
+
+TEST_F(RetainedEvents, ComeWithAGapAlsoIfTheStateFileWasNotSavedSince) {
+    keep({"acme/b"});
+    publish(publisher_, {"a2"}, "acme/a");
+    world_.run_for(2h);
+    const auto before = hub_.disk.files;
+    keep({"acme/**"});
+    world_.run_for(6h);
+    world_.crash(hub_);
+    const auto is_state = [](const auto& file) { return file.first.starts_with(kStateFile); };
+    std::erase_if(hub_.disk.files, is_state);
+    std::ranges::copy_if(before, std::inserter(hub_.disk.files, hub_.disk.files.end()), is_state);
+    restart(hub_);
+    EXPECT_EQ(last_events("acme/a"), (Lines{"missing 0..3", "a1", "caught up"}));
+}
+
 TEST_F(RetainedEvents, ComeWithAGapIfWhatWasLeftOutExpiresAfterTheWidening) {
     keep({"acme/b"});
     publish(publisher_, {"a2"}, "acme/a");
@@ -135,6 +158,89 @@ TEST_F(RetainedEvents, ComeWithAGapFromARestoredKeeperThatHasMetTheirPublisher) 
     retire(publisher_);
     restart(hub_);
     EXPECT_EQ(last_events("acme/a"), (Lines{"missing 2..3", "a1", "caught up"}));
+}
+
+TEST_F(RetainedEvents, ComeWithoutAGapOnceAnotherKeeperHasMadeUpForARestoreOrANarrowing) {
+    World::Node& other = start(hub_.config);
+    world_.run_for(1min);
+    const auto backup = hub_.disk.files;
+    keep({"acme/b"});
+    publish(publisher_, {"a2"}, "acme/a");
+    publish(publisher_, {"b2"}, "acme/b");
+    world_.run_for(6h);
+    hub_.config = other.config;
+    for (const bool is_restored : {false, true}) {
+        retire(other), world_.crash(hub_);
+        if (is_restored) hub_.disk.files = backup;
+        world_.start(hub_);
+        world_.run_for(20min);
+        EXPECT_NE(troubles_of(hub_).find("may lack their last event"), std::string::npos);
+        world_.start(other);
+        world_.run_for(1min);
+        EXPECT_EQ(troubles_of(hub_), "");
+        retire(other), restart(hub_);
+        EXPECT_EQ(last_events("acme/**"), (Lines{"a2", "b2", "incomplete"}));
+        world_.start(other);
+    }
+    publish(publisher_, {"b3"}, "acme/b");
+    world_.run_for(6h);
+    retire(other);
+    EXPECT_EQ(last_events("acme/**"), (Lines{"a2", "b3", "incomplete"}));
+}
+
+TEST_F(RetainedEvents, ComeWithoutAGapFromANewNarrowKeeperWhileTheirPublisherIsIdle) {
+    start({.has_disk = true, .keep = {"acme/a"}, .keep_last = {"acme/a"}});
+    world_.run_for(1min);
+    for (int reader = 0; reader < 8; ++reader)
+        EXPECT_EQ(last_events("acme/a"), (Lines{"a1", "caught up"}));
+    retire(hub_);
+    EXPECT_EQ(last_events("acme/a"), (Lines{"a1", "incomplete"}));
+}
+
+TEST_F(RetainedEvents, ComeWithAGapFromANewKeeperThatHasMissedWhatFollowedThem) {
+    retire(publisher_);
+    World::Node& next = start(hub_.config);
+    world_.run_for(1min);
+    retire(hub_), retire(next);
+    world_.start(publisher_);
+    world_.run_for(1min);
+    publish(publisher_, {"a2"}, "acme/a");
+    ASSERT_TRUE(publisher_.engine->purge({"acme"}));
+    publish(publisher_, {"b2"}, "acme/b");
+    world_.start(next);
+    for (int round = 0; round < 2; ++round) {
+        world_.run_for(3h);
+        EXPECT_EQ(last_events("acme/a"), (Lines{"missing 2..3", "a1", "incomplete"}));
+    }
+}
+
+TEST_F(RetainedEvents, AreNotMadeGoodByACopyOfTheirDamagedFile) {
+    damage(hub_, "acme/b");
+    start({.has_disk = true, .keep = {"acme/**"}, .keep_last = {"acme/**"}});
+    world_.run_for(1h);
+    for (int round = 0; round < 2; ++round, world_.crash(hub_))
+        EXPECT_EQ(last_events("acme/**").front(), "missing 0..2");
+}
+
+TEST_F(RetainedEvents, IncludeTheBeginningOfASegmentWhoseEndWasRepaired) {
+    publish(publisher_, {"a2"}, "acme/a");
+    publish(publisher_, {"the end"}, "acme/b");
+    world_.run_for(2s);
+    restart(hub_);
+    damage(hub_, "the end");
+    read_all();
+    world_.run_for(6h);
+    EXPECT_EQ(last_events("acme/**"), (Lines{"a2", "the end", "caught up"}));
+}
+
+TEST_F(RetainedEvents, AreAHealthIssueForAsLongAsAllReadersGetAGap) {
+    damage(hub_, "acme/b");
+    EXPECT_EQ(last_events("acme/**").front(), "missing 0..2");
+    restart(hub_);
+    world_.run_for(kRetainedLossRecentFor - 1h);
+    EXPECT_NE(troubles_of(hub_).find("may lack their last event"), std::string::npos);
+    world_.run_for(2h);
+    EXPECT_EQ(troubles_of(hub_), "");
 }
 
 }  // namespace

@@ -61,7 +61,7 @@ struct Holding {
     std::uint64_t link = 0;           // The link on which the log was last listed.
     wire::Retained retained{};
     std::uint64_t filter = 0;
-    wire::Position retained_taken{};  // Up to here, this keeper has fetched those batches.
+    std::uint64_t retained_taken = 0;  // The sum of those batches when this keeper last fetched them.
 
     [[nodiscard]] wire::Position end_with_gaps() const;
     void lack(const wire::Span& span);

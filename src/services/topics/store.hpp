@@ -34,6 +34,8 @@
 //     That is an incident. All readers of last events are told of it for kRetainedLossRecentFor, and those of an event
 //     from before the loss for ever. A keeper that takes such an event takes the loss with it, until it has
 //     copied the lost events and all later ones.
+// 12. The node records which expired events it has *followed*: none of them is the successor of a retained event. With
+//     the retained batches of another holder it takes over what that has followed, which can make a loss good.
 //
 // Memory grows by about 400 bytes for each segment, 100 for each topic of an open segment, and 250 for each topic of a
 // TopicIndex. It does not grow with the events.
@@ -74,6 +76,9 @@ inline constexpr std::uint64_t kCheckBytesPerSecond = 256U << 10U;
 inline constexpr base::Duration kCheckPauseMin = std::chrono::minutes(1);
 inline constexpr base::Duration kCheckPauseMax = std::chrono::days(1);
 
+// The subject of the health issues about the retained events of the log's tenant.
+std::string retained_subject(const wire::LogId& log);
+
 class Store {
 public:
     enum class Change : std::uint8_t {
@@ -86,6 +91,7 @@ public:
         forgotten,
         indexed,    // The log's TopicIndex is complete.
         compacted,  // The retained batches have changed, or those that were fetched are on disk.
+        doubted,    // A loss of retained events was noted or made good (rule 11).
     };
     class Listener {
     public:
@@ -167,16 +173,20 @@ public:
     void distrust_index(Log& log, LogFile file);
     [[nodiscard]] std::uint64_t filter_of(const Log& log) const;
     [[nodiscard]] wire::Retained list_retained(const Log& log) const;
-    // Call at the start if the last run kept other patterns, before those are retired.
-    void on_keep_changed();
-    // Records as a loss that the log's last events are gone before this node had them. Returns whether that is news.
-    bool note_missed_end(Log& log, const wire::Span& span);
-    // Forgets the log's loss if all events since its beginning are on disk now (rule 11). Returns whether it did.
-    bool end_retained_loss(Log& log);
+    // Call at the start, before the patterns of the last run are retired.
+    void review_retained(bool has_keep_changed);
+    // Records as a loss that the log's last events are gone before this node had them.
+    void note_missed_end(Log& log, const wire::Span& span);
+    // Forgets the log's loss if all events since its beginning are on disk now (rule 11).
+    void end_retained_loss(Log& log);
+    // Call if all batches that another holder lists were passed to retain() (rule 12). Returns whether that is news.
+    bool follow_with(Log& log, const wire::Retained& other, bool has_the_same);
+    // For how much longer all readers of last events are told of the log's loss, if they are.
+    [[nodiscard]] std::optional<base::Duration> loss_recent_for(const Log& log) const;
     // Adds a batch that another holder has retained.
     void retain(Log& log, RetainedBatch batch);
-    // Schedules a compaction, which finds damaged retained batches.
-    void check_retained(const Log& log) { to_compact_.insert(log.id); }
+    // Call if the compacted file is damaged. Returns whether that has revised the log.
+    [[nodiscard]] bool distrust_retained(Log& log);
 
     // Returns false if the operation is not the store's.
     bool on_disk(DiskResult& result);
@@ -285,6 +295,7 @@ private:
     void merge(Log& log, const RetainedFile& file, const DiskResult& result);
     void limit_compaction(Log& log);
     void note_retained_loss(Log& log, const wire::Span& span, std::uint64_t healed_sum, const std::string& text);
+    void follow_to(Log& log, wire::SegmentName& tombstone);
     void look_for_lost_retained(Log& log);
     void on_damaged_retained(Log& log, const RetainedFile& file);
     void retire_merged(Log& log, const Compacting& job, std::uint64_t serial);

@@ -94,16 +94,9 @@ std::uint64_t Store::last_published_ms(const Log& log, wire::Position floor) con
 
 // Writes the tombstone first, so that a crash cannot lose the log's end position.
 void Store::expire_to(Log& log, wire::Position floor) {
-    if (const wire::Span unseen = log.unseen(floor); unseen.to > log.purged() && retains(log))
-        note_retained_loss(log, unseen, 0, "events have expired that this node lacked");
-    if (const wire::Position denied = log.inventory.denied.until;
-        denied > log.purged() && denied <= floor && retains(log))
-        note_retained_loss(log, {log.floor, denied}, 0, "events have expired that were left out for lack of a grant");
-    for (auto extent = log.extents.begin(); extent != log.extents.end() && extent->from < floor; ++extent)
-        if (!extent->is_complete && extent->to > log.purged() && retains(log))
-            note_retained_loss(log, {extent->from, extent->to}, 0, "events have expired that this node had left out");
-    if (log.id.publisher != self_ && log.note_skipped(floor)) journal(log);
     wire::SegmentName tombstone{Segment::Kind::expired, 0, floor, floor.offset, 0, state_.now_ms()};
+    if (retains(log)) follow_to(log, tombstone);
+    if (log.id.publisher != self_ && log.note_skipped(floor)) journal(log);
     tombstone.published_ms = last_published_ms(log, floor);
     tombstone.branch_end = log.branch_end(floor);
     if (log.tombstone)
@@ -193,6 +186,7 @@ void Store::lower_floor(Log& log) {
     submit(Purpose::other, {DiskOp::Kind::remove}, log, *std::exchange(log.tombstone, std::nullopt));
     log.inventory.former_floor = std::max(log.inventory.former_floor, log.floor);
     log.floor = log.purge_until = {};
+    log.inventory.retained.followed = {};
     drop_index(log);
     log.inventory.skipped.clear();
     state_.save_soon();  // Otherwise expired events would appear lost after a crash.

@@ -132,7 +132,7 @@ void Store::scan_for_index(Log& log, LogFile file, base::ByteView data) {
         if (segment != nullptr && segment->kind == Segment::Kind::sealed) write_index(log, *segment, index);
     } else if (segment == nullptr) {
         on_damaged_retained(log, log.retained.at(file.serial));
-        check_retained(log);
+        to_compact_.insert(log.id);
     } else if (!segment->remains && segment->first < end) {
         suspect(log, file.serial);
     }

@@ -17,10 +17,6 @@ wire::SegmentName draft_of(const wire::SegmentName& file) {
     return {Segment::Kind::draft, file.serial, file.first};
 }
 
-std::string compaction_subject(const wire::LogId& log) {
-    return "last events of " + log.tenant;
-}
-
 // Whether another holder's loss may hide a successor of the batch from this node too.
 bool may_outdate(const wire::Span& lost, const wire::Batch& batch, const Log& log) {
     const wire::Span after{std::max(batch.end(), lost.from), lost.to};
@@ -34,13 +30,18 @@ wire::Span cut_after(wire::Position signed_end, const wire::Span& lost) {
 
 }  // namespace
 
+std::string retained_subject(const wire::LogId& log) {
+    return "last events of " + log.tenant;
+}
+
 bool Store::retains(const Log& log) const {
     return log.retained_bytes() > 0 || !log.fetched.empty() ||
            !wire::within_tenant(config_.keep_last, log.id.tenant).empty();
 }
 
+// The beginning of a segment may have expired while its end was replaced.
 bool Store::will_compact(const Log& log, const Segment& segment) const {
-    return segment.end() <= log.floor && segment.end() > std::max(segment.first, log.purged()) &&
+    return segment.first < log.floor && segment.end() > std::max(segment.first, log.purged()) &&
            !segment.is_unreadable && retains(log);
 }
 
@@ -61,7 +62,8 @@ void Store::remove_retained(Log& log, std::uint64_t serial, bool is_damaged) {
 }
 
 void Store::queue_for_compaction(Log& log, const Segment& segment) {
-    const RetainedFile file{{Segment::Kind::stale, log.last_retained_serial + 1, segment.end()}, segment.written};
+    const RetainedFile file{
+        {Segment::Kind::stale, log.last_retained_serial + 1, segment.end()}, segment.written, segment.is_damaged};
     submit(Purpose::other, {.kind = DiskOp::Kind::rename, .to = wire::segment_path(log.id, file)}, log, segment);
     add_retained(log, file);
 }
@@ -111,52 +113,112 @@ void Store::note_retained_loss(Log& log, const wire::Span& span, std::uint64_t h
     retained.lost_ms = state_.now_ms();
     journal(log);
     state_.save_soon();
-    listener_.on_incident({compaction_subject(log.id),
+    listener_.on_incident({retained_subject(log.id),
                            "log " + text_of(log.id) + ": " + text + ", so some topics may lack their last event"});
+    listener_.on_changed(log, Change::doubted);
+}
+
+// Call before the floor rises. What another keeper has claimed beyond the known end of the log lasts only until then.
+void Store::follow_to(Log& log, wire::SegmentName& tombstone) {
+    const wire::Position floor = tombstone.first;
+    if (const wire::Span unseen = log.unseen(floor); unseen.to > log.purged())
+        note_retained_loss(log, unseen, 0, "events have expired that this node lacked");
+    if (const wire::Position denied = log.inventory.denied.until; denied > log.purged() && denied <= floor)
+        note_retained_loss(log, {log.floor, denied}, 0, "events have expired that were left out for lack of a grant");
+    for (auto extent = log.extents.begin(); extent != log.extents.end() && extent->from < floor; ++extent)
+        if (!extent->is_complete && extent->to > log.purged())
+            note_retained_loss(log, {extent->from, extent->to}, 0, "events have expired that this node had left out");
+    wire::Span followed = log.followed();
+    if (followed == wire::Span()) followed.from = log.extents.empty() ? floor : log.extents.front().previous_end();
+    log.inventory.retained.followed = {followed.from, std::max(floor, std::min(followed.to, log.end))};
+    journal(log);
+    const auto omits = [&](const auto& entry) { return entry.second.first < floor && entry.second.filter != 0; };
+    if (std::ranges::any_of(log.segments, omits) || (log.tombstone && log.tombstone->filter == filter_of(log)))
+        tombstone.filter = filter_of(log);
+    tombstone.lost_end = log.inventory.retained.lost.to;
+}
+
+// Only equal batches show that the other holder retains all topics that this node does. Until events have expired
+// here, all of those are copies.
+bool Store::follow_with(Log& log, const wire::Retained& other, bool has_the_same) {
+    const wire::Span own = log.followed(), &theirs = other.followed;
+    if (theirs.from > theirs.to || theirs == wire::Span() || !log.fetched.empty() || log.retained.empty()) return false;
+    if (!has_the_same && log.floor != wire::Position()) return false;
+    if (own != wire::Span() && (theirs.from > own.to || theirs.to < own.from)) return false;
+    wire::RetainedInventory& retained = log.inventory.retained;
+    const wire::RetainedInventory before = retained;
+    retained.followed = enclosing(own, theirs);
+    if (has_the_same && theirs.from <= retained.lost.from && retained.lost.to <= theirs.to)
+        std::tie(retained.lost, retained.healed_sum) = std::tuple(wire::Span(), 0);
+    if (retained == before) return false;
+    journal(log);
+    state_.save_soon();
+    if (retained.lost != before.lost) listener_.on_changed(log, Change::doubted);
+    return true;
 }
 
 // The topics of omitted events are hidden, so any that has expired may have followed a retained one that was not kept.
-void Store::on_keep_changed() {
+void Store::review_retained(bool has_keep_changed) {
     for (auto& [id, log] : logs_) {
+        wire::RetainedInventory& saved = log.inventory.retained;
+        const wire::SegmentName tombstone = log.tombstone.value_or(wire::SegmentName());
+        const bool is_behind = saved.followed.to < log.floor;
+        if (is_behind && tombstone.lost_end > std::max(saved.lost.to, log.purged()))
+            note_retained_loss(log, {{}, tombstone.lost_end}, 0, "events have expired that this node lacked");
+        if (has_keep_changed) saved.followed.from = saved.followed.to;
         if (log.retained.empty()) continue;
-        to_compact_.insert(id);  // That finds out which of its topics are kept now.
-        const bool have_new_expired =
-            log.tombstone && std::min(log.tombstone->stored_ms, log.inventory.oldest_ms) > state_.retired_ms();
-        if (log.inventory.retained.has_unkept && have_new_expired)
+        const bool is_unsure = is_behind || !log.is_compacted();
+        if (has_keep_changed || is_unsure) to_compact_.insert(id);  // That finds out which of its topics are kept now.
+        if (tombstone.filter != 0 && tombstone.filter != filter_of(log) &&
+            (is_unsure || (has_keep_changed && saved.has_unkept)))
             note_retained_loss(log, {{}, log.floor}, 0,
                                "events have expired while it did not keep all retained topics");
     }
 }
 
-bool Store::note_missed_end(Log& log, const wire::Span& span) {
-    if (!retains(log) || log.end <= log.purged() || span.to <= log.inventory.retained.lost.to) return false;
-    note_retained_loss(log, span, 0, "its newest events are gone from their publisher, and this node lacks them");
-    return true;
+void Store::note_missed_end(Log& log, const wire::Span& span) {
+    const wire::Position followed = log.followed().to;
+    if (!retains(log) || std::max(log.end, followed) <= log.purged()) return;
+    if (span.to > std::max(followed, log.inventory.retained.lost.to))
+        note_retained_loss(log, {std::max(span.from, followed), span.to}, 0,
+                           "its newest events are gone from their publisher, and this node lacks them");
 }
 
 // The loss may go on beyond its span (see cut_after()), so the copy must reach to the publisher's end.
-bool Store::end_retained_loss(Log& log) {
+void Store::end_retained_loss(Log& log) {
     wire::Span& lost = log.inventory.retained.lost;
-    if (lost == wire::Span() || log.floor > lost.from || log.copy != wire::CopyState::current) return false;
+    if (lost == wire::Span() || log.floor > lost.from || log.copy != wire::CopyState::current) return;
     const wire::Span since{lost.from, std::max(lost.to, log.end)};
-    if (!log.tail.empty() || log.suspects > 0 || log.done().count_lacking({&since, 1}) > 0) return false;
+    if (!log.tail.empty() || log.suspects > 0 || log.done().count_lacking({&since, 1}) > 0) return;
     lost = {};
     journal(log);
     state_.save_soon();
-    return true;
+    listener_.on_changed(log, Change::doubted);
+}
+
+std::optional<base::Duration> Store::loss_recent_for(const Log& log) const {
+    const wire::RetainedInventory& retained = log.inventory.retained;
+    const std::chrono::milliseconds age(state_.age_ms(retained.lost_ms));
+    if (retained.lost == wire::Span() || age >= kRetainedLossRecentFor) return std::nullopt;
+    return kRetainedLossRecentFor - age;
 }
 
 // A hole just above the floor is not a loss yet, because it may be filled.
 wire::Retained Store::list_retained(const Log& log) const {
     wire::Retained listed = log.retained_summary();
     const wire::RetainedInventory& retained = log.inventory.retained;
-    if (listed.end != wire::Position()) listed.purged = log.purged();
-    listed.is_loss_recent = retained.lost != wire::Span() &&
-                            std::chrono::milliseconds(state_.age_ms(retained.lost_ms)) < kRetainedLossRecentFor;
+    const wire::Span followed = log.followed();
+    if (listed.end != wire::Position()) {
+        listed.purged = log.purged();
+        const wire::Position from = std::max({followed.from, retained.lost.to, log.purged()});
+        listed.followed = log.is_compacted() ? wire::Span{std::min(from, followed.to), followed.to}
+                                             : wire::Span{listed.end, listed.end};
+    }
+    listed.is_loss_recent = loss_recent_for(log).has_value();
     if (listed.is_loss_recent || listed.end != wire::Position()) listed.lost = retained.lost;
-    if (log.retained_bytes() > 0 && log.floor != wire::Position() && !log.extents.empty() &&
-        log.floor < log.extents.front().previous_end()) {
-        listed.lost = {listed.lost == wire::Span() ? log.floor : listed.lost.from, log.extents.front().previous_end()};
+    if (log.retained_bytes() > 0 && followed.to != wire::Position() && !log.extents.empty() &&
+        followed.to < log.extents.front().previous_end()) {
+        listed.lost = enclosing(listed.lost, {followed.to, log.extents.front().previous_end()});
         listed.is_loss_recent = true;
     }
     return listed;
@@ -175,8 +237,6 @@ void Store::look_for_lost_retained(Log& log) {
                            "its file of retained events is missing, older or cut short");
         to_compact_.insert(log.id);
     }
-    const bool needs_look = had.purged != wire::Position() || had.healed_sum != 0;
-    if (file != nullptr && needs_look && file->serial != had.serial) to_compact_.insert(log.id);
 }
 
 // Compacted files come first, because they say which topics are retained already.
@@ -256,11 +316,20 @@ void Store::on_compaction_result(const DiskResult& result) {
 
 // The new revision makes readers begin again, and makes a keeper fetch what the others retain.
 void Store::on_damaged_retained(Log& log, const RetainedFile& file) {
-    if (file.sum != 0 && file.sum == log.inventory.retained.healed_sum) return;  // It is known already.
+    if (file.is_damage_known || (file.sum != 0 && file.sum == log.inventory.retained.healed_sum)) return;
     ++counters_.damaged;
     note_retained_loss(log, {{}, file.first}, file.sum, "a file with expired events is damaged");
     ++log.revision;
     listener_.on_changed(log, Change::revised);
+}
+
+bool Store::distrust_retained(Log& log) {
+    to_compact_.insert(log.id);
+    const wire::Span& lost = log.inventory.retained.lost;
+    const RetainedFile* file = log.compacted();
+    if (file == nullptr || (lost.from == wire::Position() && lost.to >= file->first)) return false;
+    on_damaged_retained(log, *file);
+    return true;
 }
 
 void Store::retire_merged(Log& log, const Compacting& job, std::uint64_t serial) {
@@ -273,7 +342,7 @@ void Store::on_compaction_failed(Log& log, const base::Error& error) {
     const Compacting& job = *compacting_;
     for (const std::uint64_t serial : job.useless)
         retire_merged(log, job, serial);
-    listener_.on_incident({compaction_subject(log.id),
+    listener_.on_incident({retained_subject(log.id),
                            "log " + text_of(log.id) + ": its last events cannot be compacted: " + error.message});
     to_compact_.insert(log.id);
     recompact_at_ = port_.now() + kCompactionRetry;
@@ -314,6 +383,7 @@ void Store::finish_compaction(Log& log) {
     if (saved.healed_sum != 0 && saved.healed_sum == saved.sum)
         std::tie(saved.lost, saved.healed_sum) = std::tuple(wire::Span(), 0);
     if (saved != before) journal(log);
+    if (saved.lost != before.lost) listener_.on_changed(log, Change::doubted);
     if (job.output) add_retained(log, *job.output);
     drop_fetched(log, job.fetched);
     if (saved != before || job.fetched > 0) listener_.on_changed(log, Change::compacted);

@@ -274,8 +274,6 @@ void Subscription::on_listed(Source& source, wire::LogListed& listed) {
     }
     if (listed.spans.empty() || listed.lost != holding.lost || listed.branch_end != holding.branch_end)
         note_listing(source);
-    if (listed.retained.sum != holding.retained.sum && listed.retained.end <= holding.retained.end)
-        holding.retained_taken = {};
     holding.retained = listed.retained;
     holding.filter = listed.filter;
     holding.spans = std::move(listed.spans);
@@ -356,9 +354,14 @@ void Subscription::set_done(const wire::LogId& log, wire::RunSet done) {
 void Subscription::on_copy_revised(const wire::LogId& log) {
     for (Source* source : sources_.of(log.publisher))
         if (const auto holding = source->logs.find(log); holding != source->logs.end()) {
-            holding->second.retained_taken = {};
+            holding->second.retained_taken = 0;
             holding->second.lacks = {};
         }
+}
+
+void Subscription::on_compacted(const wire::LogId& log) {
+    if (tracks_.contains(log)) dirty_.insert(log);
+    tell_kept(log);
 }
 
 bool Subscription::make_cursor_room() {

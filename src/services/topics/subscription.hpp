@@ -120,9 +120,11 @@ public:
     virtual void on_lost_by_publisher(const wire::LogId& /*log*/, const wire::Span& /*span*/) {}
     // For a keeper: the publisher's log ends with these events, and no holder has them.
     virtual void on_end_missed(const wire::LogId& /*log*/, const wire::Span& /*span*/) {}
-    // Keepers only: what this node retains of the log, and a batch that another holder retains, despite its loss.
+    // Keepers only: what this node retains of the log, and a batch that another holder retains, with its listing.
     [[nodiscard]] virtual wire::Retained retained(const wire::LogId& /*log*/) { return {}; }
-    virtual void retain(const wire::Batch& /*batch*/, base::ByteView /*ticket*/, const wire::Span& /*lost*/) {}
+    virtual void retain(const wire::Batch& /*batch*/, base::ByteView /*ticket*/, const wire::Retained& /*other*/) {}
+    // Keepers only. A holder of all the topics has no batch that this node lacks.
+    virtual void on_all_retained(const wire::LogId& /*log*/, const wire::Retained& /*other*/) {}
     // Keepers only. Returns whether these events, and the batches passed to retain(), are on disk.
     [[nodiscard]] virtual bool has_stored(const wire::LogId& /*log*/, std::span<const wire::Span> /*spans*/) {
         return true;
@@ -154,6 +156,7 @@ public:
     void tell_kept(const wire::LogId& log);
     void set_done(const wire::LogId& log, wire::RunSet done);
     void on_copy_revised(const wire::LogId& log);
+    void on_compacted(const wire::LogId& log);
     // Makes a keeper check again whether it has all events of the former keepers.
     void review_hand_overs();
     void on_awaited_changed() { may_have_caught_up_ = true; }
@@ -185,7 +188,8 @@ private:
         std::uint64_t number = 0;
         wire::Span span{};  // Left to read. While seeking, `from` is the proven position.
         bool is_seeking = false;
-        bool is_for_last = false;  // Batches come while it seeks. It takes those up to `span.to`.
+        bool is_for_last = false;        // Batches come while it seeks. It takes those up to `span.to`.
+        std::uint64_t retained_sum = 0;  // Keepers only: of the retained batches that were asked for.
     };
     struct Track {  // Of one log.
         std::optional<Reading> reading{};

@@ -184,8 +184,12 @@ bool Subscription::pass_to(const wire::Batch& batch, std::optional<GapReason> un
         track.blocked_at = target;
         return false;
     }
+    const std::uint64_t gaps = counters_.gaps;
     if (skips)
         report_lost(log, {done.hole_at({batch.previous_epoch, batch.first.offset - 1}).from, batch.previous_end()});
+    // A reader of last events starts here. Without a gap, no older event may follow this batch.
+    if (skips && cursor_.wants_last && done.empty() && counters_.gaps == gaps)
+        cursor_.logs.at(log).done = wire::RunSet({{}, batch.previous_end()});
     if (unusable) report_gap(log, {skips ? batch.first : std::max(hole.from, batch.first), batch.end()}, *unusable);
     return true;
 }

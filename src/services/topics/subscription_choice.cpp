@@ -326,6 +326,7 @@ bool Subscription::may_pass(const wire::LogId& log, Track& track, wire::Position
         if (holding == nullptr) return false;
         if (const auto next = next_of(log, *holding); next && (source->is_listed || next->to == wire::kBeyondAll))
             return next->from < target;
+        if (holding->spans.empty() && holding->lost.empty() && holding->end >= target) return false;  // Expired there.
         // An unreachable source has probably received more events since it listed the log.
         const bool was_growing = holding->state != wire::CopyState::idle || source->info.id == log.publisher;
         return thorough == Sources::Thorough::yes && !source->is_listed && was_growing && holding->lacks.end() < target;

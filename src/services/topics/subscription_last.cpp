@@ -95,17 +95,14 @@ bool is_split(const wire::LogId& log, const std::vector<Source*>& sources, const
            });
 }
 
-// A keeper that has only copied retained batches knows no end of the log. Its batches are the last ones up to the end
-// that a keeper with the same ones knows, or knew before it went.
+// A keeper may have followed the log further than it has had events. Its word counts up to an end that is listed.
 wire::Position end_of_retained(const wire::LogId& log, const std::vector<Source*>& sources, const Holding& holding) {
-    if (holding.end != wire::Position() || !retains(holding)) return {};
-    wire::Position end = std::max(holding.retained.end, holding.branch_end);
-    for (const Source* source : sources) {
-        const auto other = source->is_listed ? source->logs.find(log) : source->logs.end();
-        if (other != source->logs.end() && other->second.spans.empty() && other->second.retained == holding.retained)
-            end = std::max(end, other->second.end);
-    }
-    return end;
+    if (!holding.spans.empty()) return {};
+    wire::Position end;
+    for (const Source* source : sources)
+        if (const auto other = source->logs.find(log); other != source->logs.end())
+            end = std::max(end, other->second.end_with_gaps());
+    return std::max(holding.retained.end, std::min(holding.retained.followed.to, end));
 }
 
 }  // namespace
@@ -221,7 +218,7 @@ void Subscription::take_last(Source& source, const wire::Batch& batch, base::Byt
     if (role_ == wire::ReaderRole::keeper) {
         tracks_.at(batch.log).stall_at = port_.now() + kShunFor;
         if (ticket)
-            return sink_.retain(*wire::read_batch(batch.log, wire::filtered(batch, patterns_)), *ticket, retained.lost);
+            return sink_.retain(*wire::read_batch(batch.log, wire::filtered(batch, patterns_)), *ticket, retained);
         return sink_.take(Gap{batch.log, {batch.first, batch.end()}, GapReason::denied}, {});
     }
     if (batch.end() > tracks_.at(batch.log).reading->span.to) return end_last(source, batch.log, {}, batch.end());
@@ -239,10 +236,11 @@ void Subscription::take_last(Source& source, const wire::Batch& batch, base::Byt
 void Subscription::end_last(Source& source, const wire::LogId& log, wire::Position proven, wire::Position start) {
     Track& track = tracks_.at(log);
     const wire::Position until = track.reading->span.to;
+    const std::uint64_t sum = track.reading->retained_sum;
     track.stall_at.reset();
     stop(track);
     if (role_ == wire::ReaderRole::keeper) {
-        if (source.logs.contains(log)) source.logs.at(log).retained_taken = until;
+        if (source.logs.contains(log)) source.logs.at(log).retained_taken = sum;
         return;
     }
     wire::LogCursor& cursor = cursor_.logs.at(log);
@@ -270,9 +268,11 @@ void Subscription::report_holes(const wire::LogId& log, const Holding& holding, 
 }
 
 bool Subscription::lacks_retained(const wire::LogId& log, const Holding& holding) {
-    return holding.retained.end > holding.retained_taken && holding.retained.sum != sink_.retained(log).sum;
+    const std::uint64_t sum = holding.retained.sum;
+    return retains(holding) && sum != holding.retained_taken && sum != sink_.retained(log).sum;
 }
 
+// All are fetched again when they change, because the source may have gained old ones from a third holder.
 // This interrupts the copying of the log, so a source that stalls is avoided for a while.
 bool Subscription::fetch_retained(const wire::LogId& log, Track& track, const std::vector<Source*>& sources) {
     if (track.reading && track.reading->is_for_last) {
@@ -287,14 +287,18 @@ bool Subscription::fetch_retained(const wire::LogId& log, Track& track, const st
         const auto found = source->is_listed && source->info.id != self_ ? source->logs.find(log) : source->logs.end();
         if (found == source->logs.end()) continue;
         const Holding& holding = found->second;
-        if (holding.avoided_until > port_.now() || !lacks_retained(log, holding)) continue;
+        const bool has_all = !lacks_retained(log, holding);
+        if (has_all && !holding.is_partial) sink_.on_all_retained(log, holding.retained);
+        if (has_all || holding.avoided_until > port_.now()) continue;
         if (source->state != Source::State::open) {
             sources_.need(*source);
             continue;
         }
-        const Reading reading{.span = {{}, holding.retained.end}, .is_seeking = true, .is_for_last = true};
-        links_.send(source->link,
-                    wire::ReadLast{begin_read(log, track, *source, reading), log, holding.retained_taken});
+        const Reading reading{.span = {{}, holding.retained.end},
+                              .is_seeking = true,
+                              .is_for_last = true,
+                              .retained_sum = holding.retained.sum};
+        links_.send(source->link, wire::ReadLast{begin_read(log, track, *source, reading), log, {}});
         track.is_behind = true;
         track.stall_at = port_.now() + kShunFor;
         stall_at_ = base::earliest(stall_at_, track.stall_at);

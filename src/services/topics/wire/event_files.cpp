@@ -118,12 +118,21 @@ void write_retained(Writer& out, const RetainedInventory& retained) {
     out.varint(retained.lost_ms);
     out.varint(retained.healed_sum);
     out.boolean(retained.has_unkept);
+    write(out, retained.followed.from);
+    write(out, retained.followed.to);
 }
 
 RetainedInventory read_retained(Reader& in) {
-    const RetainedInventory retained{in.u64("serial"),  in.u64("bytes"),      in.u64("sum"),
-                                     in.u64("topics"),  read_position(in),    {read_position(in), read_position(in)},
-                                     in.u64("lost at"), in.u64("healed sum"), in.boolean("has unkept")};
+    const RetainedInventory retained{in.u64("serial"),
+                                     in.u64("bytes"),
+                                     in.u64("sum"),
+                                     in.u64("topics"),
+                                     read_position(in),
+                                     {read_position(in), read_position(in)},
+                                     in.u64("lost at"),
+                                     in.u64("healed sum"),
+                                     in.boolean("has unkept"),
+                                     {read_position(in), read_position(in)}};
     if (retained.serial > kStoredMsMax || retained.purged >= kBeyondAll) in.fail("retained", "is out of range");
     return retained;
 }
@@ -155,6 +164,8 @@ std::string segment_path(const LogId& log, const SegmentName& name) {
     if (name.kind == SegmentName::Kind::expired)
         numbers.insert(numbers.end(),
                        {name.stored_ms, name.published_ms, name.branch_end.epoch, name.branch_end.offset});
+    if (name.kind == SegmentName::Kind::expired && (name.filter != 0 || name.lost_end != Position()))
+        numbers.insert(numbers.end(), {name.filter, name.lost_end.epoch, name.lost_end.offset});
     if (name.kind == SegmentName::Kind::sealed)
         numbers.insert(numbers.end(), {name.end_offset, name.previous_epoch, name.stored_ms, name.published_ms,
                                        name.filter, name.has_ids ? 1U : 0U});
@@ -171,13 +182,13 @@ std::optional<std::pair<LogId, SegmentName>> parse_segment_path(std::string_view
     const auto publisher = base::EndpointId::parse(take_part(rest));
     const auto* suffix = std::ranges::find_if(kSegmentSuffixes, [&](auto one) { return rest.ends_with(one); });
     if (!tenant || !publisher || suffix == kSegmentSuffixes.end()) return std::nullopt;
-    std::array<std::uint64_t, 9> n{};
+    std::array<std::uint64_t, 10> n{};
     const char *next = rest.data(), *const end = rest.data() + rest.size() - suffix->size();
     for (std::size_t i = 0; i < n.size() && next < end; ++i)
         next = std::from_chars(next, end, n[i], 16).ptr + 1;
     SegmentName name{static_cast<SegmentName::Kind>(suffix - kSegmentSuffixes.begin()), n[0], {n[1], n[2]}, n[2]};
     if (name.kind == SegmentName::Kind::expired)
-        name = {name.kind, name.serial, name.first, n[2], 0, n[3], n[4], 0, false, {n[5], n[6]}};
+        name = {name.kind, name.serial, name.first, n[2], 0, n[3], n[4], n[7], false, {n[5], n[6]}, {n[8], n[9]}};
     if (name.kind == SegmentName::Kind::sealed)
         name = {name.kind, name.serial, name.first, n[3], n[4], n[5], n[6], n[7], n[8] != 0};
     if (name.kind == SegmentName::Kind::last) name.sum = n[3];

@@ -11,7 +11,8 @@
 //
 //   SERIAL-EPOCH-FIRST.open                                   a segment that grows
 //   SERIAL-EPOCH-FIRST-END-PREVIOUS-STORED-TIME-FILTER-IDS.log   one that is complete and synced: see SegmentName
-//   SERIAL-EPOCH-END-STORED-TIME-BRANCH-END.expired           an empty file: all before this position has expired
+//   SERIAL-EPOCH-END-STORED-TIME-BRANCH-END.expired           an empty file: all before this position has expired.
+//                                                             -FILTER-EPOCH-LOST may follow, if the log is compacted
 //   SERIAL-EPOCH-END.index                                    a SegmentIndex, which can be made again from its segment
 //   SERIAL-EPOCH-END.stale                                    an expired segment that waits to be compacted
 //   SERIAL-EPOCH-END-SUM.last                                 the retained batches, with a ticket wherever it changes
@@ -64,7 +65,8 @@ struct SegmentName {
     std::uint64_t filter = 0;                       // A hash of the keeper's patterns. 0: no section is omitted.
     bool has_ids = false;                           // Some event has a kEventIdHeader.
     Position branch_end{};                          // Tombstones only; see LogListed.
-    std::uint64_t sum = 0;                          // Retained batches only: see Retained.
+    Position lost_end{};    // Of RetainedInventory::lost, which may be saved later than a tombstone.
+    std::uint64_t sum = 0;  // Retained batches only: see Retained.
 
     [[nodiscard]] Position end() const { return {first.epoch, end_offset}; }
     [[nodiscard]] Run run() const { return {first, end(), previous_epoch}; }
@@ -136,6 +138,7 @@ struct RetainedInventory {
     std::uint64_t lost_ms = 0;
     std::uint64_t healed_sum = 0;  // If not 0, that loss is made good once the file has this sum again.
     bool has_unkept = false;       // The file has topics that the node no longer keeps.
+    Span followed{};               // As in Retained, but it may contain `lost`.
     friend bool operator==(const RetainedInventory&, const RetainedInventory&) = default;
 };
 // The events of one log that a node has stored on disk.

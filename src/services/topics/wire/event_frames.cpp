@@ -166,6 +166,7 @@ void fields_of(auto& io, T& frame) {
         if (io.goes_on(frame.retained != Retained())) {
             io(frame.retained.end), io(frame.retained.sum);
             fields_of_part(io, frame.retained.lost), io.flag(frame.retained.is_loss_recent), io(frame.retained.purged);
+            fields_of_part(io, frame.retained.followed);
         }
     } else if constexpr (kIsFrame<T, ReadLast>) {
         io(frame.after), io(frame.older_than_ms);

@@ -110,6 +110,7 @@ struct Retained {
     // If false, the loss matters only to readers of a retained batch that does not end after it.
     bool is_loss_recent = false;
     Position purged{};  // It retains nothing up to here, whatever the other keepers do.
+    Span followed{};    // No event in this span is the successor of one of these batches. It may be empty.
     friend bool operator==(const Retained&, const Retained&) = default;
 };
 struct LogListed {

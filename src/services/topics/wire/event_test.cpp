@@ -168,13 +168,15 @@ TEST(LogFrames, EachHasItsBytes) {
 }
 
 TEST(LogFrames, AListingEndsWithWhatIsRetained) {
-    const LogListed listed{
-        .log = {{}, "a"}, .spans = {}, .end = {}, .retained = {{1, 3}, 9, {{}, {1, 2}}, true, {1, 1}}};
+    const LogListed listed{.log = {{}, "a"},
+                           .spans = {},
+                           .end = {},
+                           .retained = {{1, 3}, 9, {{}, {1, 2}}, true, {1, 1}, {{1, 2}, {1, 4}}}};
     base::Bytes bytes;
     append_frame(bytes, listed);
     EXPECT_TRUE(
         base::hex_encode(bytes).ends_with("0000000000000001030900000000000000000000000000000000010201"
-                                          "000000000000000101"));
+                                          "000000000000000101000000000000000102000000000000000104"));
     EXPECT_TRUE(*decode_log_frame(bytes[0], base::ByteView(bytes).subspan(2)) == LogFrame(listed));
 }
 
@@ -211,7 +213,8 @@ TEST(EventFiles, NamesHaveOneForm) {
     for (const auto& [name, file] :
          {std::pair(SegmentName{open, 1, {9, 2}, 2}, "0000000000000001-9-2.open"),
           {{sealed, 1, {9, 2}, 3, 8, 4, 5, 26, true}, "0000000000000001-9-2-3-8-4-5-1a-1.log"},
-          {{expired, 0, {9, 3}, 3, 0, 4, 6, 0, false, {8, 5}}, "0000000000000000-9-3-4-6-8-5.expired"}}) {
+          {{expired, 0, {9, 3}, 3, 0, 4, 6, 0, false, {8, 5}}, "0000000000000000-9-3-4-6-8-5.expired"},
+          {{expired, 0, {9, 3}, 3, 0, 4, 6, 7, false, {}, {9, 2}}, "0000000000000000-9-3-4-6-0-0-7-9-2.expired"}}) {
         const std::string path = "a/" + std::string(64, '0') + '/' + file;
         EXPECT_EQ(segment_path(log, name), path);
         EXPECT_EQ(parse_segment_path(path), std::pair(log, name));
