@@ -30,7 +30,12 @@ void CopyWatch::on_copy_changed(const Log& log) {
 }
 
 void CopyWatch::on_retained_changed(const Log& log) {
-    if (store_.loss_recent_for(log) ? doubted_.insert(log.id).second : doubted_.erase(log.id) > 0) look_soon();
+    const bool is_doubted = store_.loss_recent_for(log).has_value();
+    if (is_doubted == doubted_.contains(log.id)) return;
+    look_soon();
+    if (is_doubted) return (void)doubted_.insert(log.id);
+    doubted_.erase(log.id);
+    incidents_.erase(retained_subject(log.id));
 }
 
 // Logs at most one warning a minute for each subject.
@@ -150,11 +155,12 @@ void CopyWatch::add_retained_losses(Issues& issues) {
         const auto left = log != nullptr ? store_.loss_recent_for(*log) : std::nullopt;
         if (!left) return true;
         look_at_ = base::earliest(look_at_, port_.now() + *left);
-        issues.try_emplace(retained_subject(id),
-                           "log " + text_of(id) +
-                               ": this keeper has lost or missed events, so some topics may lack their last event. "
-                               "Publish those values again. Readers of last events get a gap for a week, or until "
-                               "another keeper has made up for the loss");
+        issues.try_emplace(
+            retained_subject(id),
+            "log " + text_of(id) +
+                ": this keeper has lost or missed events, so some topics may lack their last event. "
+                "Publish those values again. All readers of last events still get a gap for a week, or until "
+                "another keeper has made up for the loss");
         return false;
     });
 }

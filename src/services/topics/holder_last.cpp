@@ -47,6 +47,8 @@ void Holder::send_last(LinkId link, Reader& reader, std::uint64_t number) {
             read.proof.clear();
             read.sent = log->floor;
         }
+        // A topic was left out if it has an event after the start. The reader must not catch up without that.
+        if (read.sent < log->end) list(link, reader, *log);
         return send_begin(link, reader, number);
     }
     const Segment* segment = first->file.is_retained() ? nullptr : log->segment(first->file.serial);

@@ -158,6 +158,8 @@ TEST_F(RetainedEvents, ComeWithAGapFromARestoredKeeperThatHasMetTheirPublisher) 
     retire(publisher_);
     restart(hub_);
     EXPECT_EQ(last_events("acme/a"), (Lines{"missing 2..3", "a1", "caught up"}));
+    world_.start(publisher_);
+    EXPECT_EQ(last_events("acme/a"), (Lines{"missing 2..3", "a1", "caught up"}));
 }
 
 TEST_F(RetainedEvents, ComeWithoutAGapOnceAnotherKeeperHasMadeUpForARestoreOrANarrowing) {
@@ -173,7 +175,7 @@ TEST_F(RetainedEvents, ComeWithoutAGapOnceAnotherKeeperHasMadeUpForARestoreOrANa
         retire(other), world_.crash(hub_);
         if (is_restored) hub_.disk.files = backup;
         world_.start(hub_);
-        world_.run_for(20min);
+        world_.run_for(is_restored ? 1min : 20min);
         EXPECT_NE(troubles_of(hub_).find("may lack their last event"), std::string::npos);
         world_.start(other);
         world_.run_for(1min);
@@ -231,6 +233,42 @@ TEST_F(RetainedEvents, IncludeTheBeginningOfASegmentWhoseEndWasRepaired) {
     read_all();
     world_.run_for(6h);
     EXPECT_EQ(last_events("acme/**"), (Lines{"a2", "the end", "caught up"}));
+}
+
+TEST_F(RetainedEvents, OrTheirSuccessorsComeBeforeAReaderHasCaughtUp) {
+    World::Node& reader = start();
+    for (auto delay = 0ms; delay < 200ms; delay += 2ms) {
+        const SubscriptionId id = resume(reader, wire::Cursor::from_last("acme/a"));
+        world_.run_for(delay);
+        publish(publisher_, {"a2"}, "acme/a");
+        EXPECT_NE(read(reader, id).front(), "caught up") << delay.count();
+        reader.engine->unsubscribe(id);
+    }
+}
+
+TEST_F(RetainedEvents, ComeWithOneGapFromARestoredKeeperThatHasMetANarrowOne) {
+    const auto backup = hub_.disk.files;
+    start({.has_disk = true, .keep = {"acme/b"}, .retention_age = 1h, .keep_last = {"acme/b"}});
+    publish(publisher_, {"a2"}, "acme/a");
+    publish(publisher_, {"b2"}, "acme/b");
+    world_.run_for(2h);
+    retire(publisher_), world_.crash(hub_);
+    hub_.disk.files = backup;
+    for (World::Node* node : {&hub_, &publisher_}) {
+        world_.start(*node);
+        world_.run_for(1min);
+        EXPECT_EQ(last_events("acme/**"), (Lines{"missing 2..4", "a1", "b2", "caught up"}));
+    }
+}
+
+TEST_F(RetainedEvents, DoNotComeFromAFormerKeeperWhileThePublisherHasTheirSuccessors) {
+    start({.has_disk = true, .keep = {"acme/**"}, .retention_age = 1min, .keep_last = {"acme/**"}});
+    world_.run_for(1min);
+    keep({});
+    publish(publisher_, {"a2"}, "acme/a");
+    world_.run_for(5min);
+    for (int reader = 0; reader < 8; ++reader)
+        EXPECT_EQ(last_events("acme/a"), (Lines{"a2", "caught up"}));
 }
 
 TEST_F(RetainedEvents, AreAHealthIssueForAsLongAsAllReadersGetAGap) {

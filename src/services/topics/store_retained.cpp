@@ -178,10 +178,10 @@ void Store::review_retained(bool has_keep_changed) {
 
 void Store::note_missed_end(Log& log, const wire::Span& span) {
     const wire::Position followed = log.followed().to;
-    if (!retains(log) || std::max(log.end, followed) <= log.purged()) return;
+    if (!retains(log) || !log.fetched.empty() || std::max(log.end, followed) <= log.purged()) return;
     if (span.to > std::max(followed, log.inventory.retained.lost.to))
         note_retained_loss(log, {std::max(span.from, followed), span.to}, 0,
-                           "its newest events are gone from their publisher, and this node lacks them");
+                           "this node lacks its newest events, and no reachable node has them");
 }
 
 // The loss may go on beyond its span (see cut_after()), so the copy must reach to the publisher's end.
@@ -317,8 +317,8 @@ void Store::on_compaction_result(const DiskResult& result) {
 // The new revision makes readers begin again, and makes a keeper fetch what the others retain.
 void Store::on_damaged_retained(Log& log, const RetainedFile& file) {
     if (file.is_damage_known || (file.sum != 0 && file.sum == log.inventory.retained.healed_sum)) return;
-    ++counters_.damaged;
-    note_retained_loss(log, {{}, file.first}, file.sum, "a file with expired events is damaged");
+    note_damage(log, "a file with expired events is damaged");
+    note_retained_loss(log, {{}, file.first}, file.sum, "expired events could not be read");
     ++log.revision;
     listener_.on_changed(log, Change::revised);
 }

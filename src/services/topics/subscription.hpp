@@ -118,7 +118,7 @@ public:
     virtual void on_listing(const Source& /*keeper*/) {}
     // For a keeper: the publisher lists these events as lost, and no holder has them.
     virtual void on_lost_by_publisher(const wire::LogId& /*log*/, const wire::Span& /*span*/) {}
-    // For a keeper: the publisher's log ends with these events, and no holder has them.
+    // For a keeper: some holder's log ends with these events, and no source has them. This is repeated.
     virtual void on_end_missed(const wire::LogId& /*log*/, const wire::Span& /*span*/) {}
     // Keepers only: what this node retains of the log, and a batch that another holder retains, with its listing.
     [[nodiscard]] virtual wire::Retained retained(const wire::LogId& /*log*/) { return {}; }

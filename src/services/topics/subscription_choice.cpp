@@ -246,19 +246,21 @@ void Subscription::choose_source(const wire::LogId& log, Track& track, const std
 // Reports a gap at the end of a log. No signed batch proves where that gap stops, so the sources' listings are used.
 void Subscription::report_lost_end(const wire::LogId& log, Track& track, const std::vector<Source*>& sources) {
     const wire::LogCursor& cursor = cursor_.logs.at(log);
-    wire::Position end;
+    wire::Position end, held_end;
     for (const Source* source : sources) {
         const auto holding = source->is_listed ? source->logs.find(log) : source->logs.end();
-        if (holding != source->logs.end() && (!holding->second.is_partial || holding->second.spans.empty()))
-            end = std::max(end, holding->second.end_with_gaps());
+        if (holding == source->logs.end() || (holding->second.is_partial && !holding->second.spans.empty())) continue;
+        end = std::max(end, holding->second.end_with_gaps());
+        held_end = std::max(held_end, holding->second.end);
     }
-    if (end <= cursor.done.end() || end <= cursor.gap_end) return;
-    track.is_behind = !may_pass(log, track, end, Sources::Thorough::yes);
-    if (track.is_behind) return;
-    report_lost(log, {cursor.done.end(), end});
-    const Holding* own = sources[0]->info.id == log.publisher ? holding_of(*sources[0], log) : nullptr;
-    if (own != nullptr && !own->lost.empty()) sink_.on_lost_by_publisher(log, own->lost.back());
-    if (own != nullptr && own->end > cursor.done.end()) sink_.on_end_missed(log, {cursor.done.end(), own->end});
+    if (end > std::max(cursor.done.end(), cursor.gap_end)) {
+        track.is_behind = !may_pass(log, track, end, Sources::Thorough::yes);
+        if (track.is_behind) return;
+        report_lost(log, {cursor.done.end(), end});
+        const Holding* own = sources[0]->info.id == log.publisher ? holding_of(*sources[0], log) : nullptr;
+        if (own != nullptr && !own->lost.empty()) sink_.on_lost_by_publisher(log, own->lost.back());
+    }
+    if (held_end > cursor.done.end()) sink_.on_end_missed(log, {cursor.done.end(), held_end});
 }
 
 void Subscription::report_lost_branches(const wire::LogId& log, Track& track, const std::vector<Source*>& sources) {

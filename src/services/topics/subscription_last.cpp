@@ -51,12 +51,17 @@ Source* best_of(const wire::LogId& log, const std::vector<Source*>& sources, con
     return best;
 }
 
-// A copy that is behind and does not grow is the last choice. An empty one cannot prove where the log ends.
-Source* current_source(const wire::LogId& log, const std::vector<Source*>& sources, const base::EndpointId& self,
-                       std::uint64_t salt) {
+wire::Position newest_end(const wire::LogId& log, const std::vector<Source*>& sources) {
     wire::Position end;
     for (const Source* source : sources)
         if (source->is_listed && source->logs.contains(log)) end = std::max(end, end_of(source->logs.at(log)));
+    return end;
+}
+
+// A copy that is behind and does not grow is the last choice. An empty one cannot prove where the log ends.
+Source* current_source(const wire::LogId& log, const std::vector<Source*>& sources, const base::EndpointId& self,
+                       std::uint64_t salt) {
+    const wire::Position end = newest_end(log, sources);
     return best_of(log, sources, [&](const Source& source) {
         const Holding& holding = source.logs.at(log);
         const bool is_own = source.info.id == log.publisher;
@@ -77,10 +82,12 @@ bool has_older(const Holding& holding, wire::Position reach) {
 Source* older_source(const wire::LogId& log, const std::vector<Source*>& sources, const Source& current) {
     const wire::Position reach = reach_of(current.logs.at(log));
     if (reach.offset == 0) return nullptr;
+    const wire::Position end = newest_end(log, sources);
     Source* best = best_of(log, sources, [&](const Source& source) {
         const Holding& holding = source.logs.at(log);
         const std::tuple rank(!retains(holding), holding.is_partial, holding.retained.purged,
-                              holding.retained.lost != wire::Span(), &source != &current, reach_of(holding));
+                              holding.retained.lost != wire::Span(), &source != &current, end_of(holding) < end,
+                              reach_of(holding));
         return has_older(holding, reach) ? std::optional(rank) : std::nullopt;
     });
     return best != &current ? best : nullptr;
@@ -251,6 +258,7 @@ void Subscription::end_last(Source& source, const wire::LogId& log, wire::Positi
     if (!cursor.is_starting) return void(cursor.owed_last = {});
     track.has_older_last = until != wire::kBeyondAll;
     if (track.has_older_last) return;
+    start = std::max(start, cursor.gap_end);
     if (holding != source.logs.end())
         start = std::max(start, end_of_retained(log, sources_.of(log.publisher), holding->second));
     cursor = {
