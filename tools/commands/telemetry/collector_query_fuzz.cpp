@@ -10,6 +10,7 @@
 
 #include "base/assert.hpp"
 #include "base/bytes.hpp"
+#include "base/durations.hpp"
 #include "base/parsing.hpp"
 #include "tools/commands/telemetry/collector_query.hpp"
 #include "tools/console/http/http_target.hpp"
@@ -21,9 +22,7 @@ namespace {
 void check_numbers(std::string_view text) {
     if (const auto time = apps::parse_time("--since", text); time) {
         GRAPEVINE_ASSERT(*time > base::Duration::zero() && *time <= std::chrono::hours(365 * 24), "at most a year");
-        const auto written =
-            std::to_string(std::chrono::duration_cast<std::chrono::microseconds>(*time).count()) + "us";
-        GRAPEVINE_ASSERT(apps::parse_time("--since", written) == *time, "a time survives being written");
+        GRAPEVINE_ASSERT(apps::parse_time("--since", base::written(*time)) == *time, "a time survives being written");
     }
     if (const auto size = base::parse_size("--size", text); size) {
         GRAPEVINE_ASSERT(*size >= 1 && *size <= 1ULL << 50U, "a size is bounded");
