@@ -32,7 +32,7 @@ void CopyWatch::on_copy_changed(const Log& log) {
 void CopyWatch::on_retained_changed(const Log& log) {
     const bool is_doubted = store_.loss_recent_for(log).has_value();
     if (is_doubted == doubted_.contains(log.id)) return;
-    look_soon();
+    look_now();
     if (is_doubted) return (void)doubted_.insert(log.id);
     doubted_.erase(log.id);
     incidents_.erase(retained_subject(log.id));

@@ -274,7 +274,11 @@ TEST_F(RetainedEvents, DoNotComeFromAFormerKeeperWhileThePublisherHasTheirSucces
 TEST_F(RetainedEvents, AreAHealthIssueForAsLongAsAllReadersGetAGap) {
     damage(hub_, "acme/b");
     EXPECT_EQ(last_events("acme/**").front(), "missing 0..2");
-    restart(hub_);
+    world_.crash(hub_);
+    hub_.troubles.clear();
+    world_.start(hub_);
+    world_.run_for(1s);
+    EXPECT_NE(troubles_of(hub_).find("may lack their last event"), std::string::npos);
     world_.run_for(kRetainedLossRecentFor - 1h);
     EXPECT_NE(troubles_of(hub_).find("may lack their last event"), std::string::npos);
     world_.run_for(2h);
