@@ -28,12 +28,12 @@ protected:
 
 TEST_F(RetainedEvents, ComeWithAGapOnceANarrowedKeeperMayHaveLeftOutANewerOne) {
     keep({"acme/b"});
-    EXPECT_EQ(last_events("acme/a"), (Lines{"a1", "caught up"}));
+    EXPECT_EQ(last_events("acme/a"), (Lines{"complaint", "a1", "caught up"}));
     publish(publisher_, {"a2"}, "acme/a");
     publish(publisher_, {"b2"}, "acme/b");
     for (int round = 0; round < 3; ++round, restart(hub_)) {
         world_.run_for(3h);
-        EXPECT_EQ(last_events("acme/a"), (Lines{"missing 0..4", "a1", "caught up"}));
+        EXPECT_EQ(last_events("acme/a"), (Lines{"complaint", "missing 0..4", "a1", "caught up"}));
         EXPECT_EQ(last_events("acme/b"), (Lines{"b2", "caught up"}));
     }
     keep({"acme/**"});
@@ -45,8 +45,9 @@ TEST_F(RetainedEvents, ComeWithoutAGapIfTheNarrowedKeeperHasLeftOutNothing) {
     keep({"acme/b"});
     publish(publisher_, {"b2"}, "acme/b");
     world_.run_for(6h);
-    for (int round = 0; round < 2; ++round, keep({"acme/**"}))
-        EXPECT_EQ(last_events("acme/a"), (Lines{"a1", "caught up"}));
+    EXPECT_EQ(last_events("acme/a"), (Lines{"complaint", "a1", "caught up"}));
+    keep({"acme/**"});
+    EXPECT_EQ(last_events("acme/a"), (Lines{"a1", "caught up"}));
 }
 
 TEST_F(RetainedEvents, ComeWithAGapAlsoIfTheStateFileWasNotSavedSince) {
@@ -89,8 +90,9 @@ TEST_F(RetainedEvents, ComeWithoutAGapIfTheNarrowedKeeperStillKeepsThemAll) {
     publish(publisher_, {"x1"}, "acme/x");
     publish(publisher_, {"b2"}, "acme/b");
     world_.run_for(6h);
-    for (int round = 0; round < 2; ++round, keep({"acme/**"}))
-        EXPECT_EQ(last_events("acme/**"), (Lines{"a1", "b2", "caught up"}));
+    EXPECT_EQ(last_events("acme/**"), (Lines{"complaint", "a1", "b2", "caught up"}));
+    keep({"acme/**"});
+    EXPECT_EQ(last_events("acme/**"), (Lines{"a1", "b2", "caught up"}));
 }
 
 TEST_F(RetainedEvents, ComeWithAGapIfKeepersAreSplitByTopicButNotIfTheyKeepTheSame) {
@@ -100,7 +102,7 @@ TEST_F(RetainedEvents, ComeWithAGapIfKeepersAreSplitByTopicButNotIfTheyKeepTheSa
     start(narrow("other/a")), start(narrow("other/a"));
     publish(publisher_, {"a1"}, "other/a");
     world_.run_for(2h);
-    EXPECT_EQ(last_events("other/**"), (Lines{"a1", "caught up"}));
+    EXPECT_EQ(last_events("other/**"), (Lines{"complaint", "a1", "caught up"}));
     start(narrow("other/b"));
     publish(publisher_, {"b1"}, "other/b");
     world_.run_for(2h);
@@ -108,6 +110,15 @@ TEST_F(RetainedEvents, ComeWithAGapIfKeepersAreSplitByTopicButNotIfTheyKeepTheSa
     EXPECT_EQ(std::ranges::count(lines, "missing 0..2"), 1);
     EXPECT_EQ(std::ranges::count(lines, "complaint"), 1);
     EXPECT_EQ(last_events("other/b"), (Lines{"b1", "caught up"}));
+}
+
+TEST_F(RetainedEvents, AreSaidToBeAbsentIfOnlyANarrowKeeperIsThere) {
+    start({.has_disk = true, .keep = {"acme/a"}, .retention_age = 1h, .keep_last = {"acme/a"}});
+    world_.run_for(1min);
+    EXPECT_EQ(last_events("acme/**"), (Lines{"a1", "b1", "caught up"}));
+    retire(hub_);
+    EXPECT_EQ(last_events("acme/**"), (Lines{"complaint", "incomplete"}));
+    EXPECT_EQ(last_events("acme/a"), (Lines{"a1", "incomplete"}));
 }
 
 TEST_F(RetainedEvents, ComeWithoutAGapFromANewKeeperThatHasOnlyThem) {

@@ -78,7 +78,8 @@ struct Source {
     bool is_listed = false;  // The listing is complete, and the source will report changes.
     bool is_gone = false;    // No longer in the directory.
     bool keeps_all = false;
-    bool has_partial = false;  // It has listed a partial log at some point.
+    bool has_partial = false;       // It has listed a partial log at some point.
+    bool was_told_partial = false;  // The reader knows that its last events cover only some topics.
     std::map<wire::LogId, Holding> logs{};
     std::vector<base::EndpointId> away{};           // Keepers that the source reports as absent.
     std::map<base::EndpointId, LinkId> referred{};  // The holders that it refers to, and the link on which it did.

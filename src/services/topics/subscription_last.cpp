@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <tuple>
+#include <utility>
 
 #include "services/topics/log.hpp"
 #include "services/topics/subscription.hpp"
@@ -102,6 +103,15 @@ bool is_split(const wire::LogId& log, const std::vector<Source*>& sources, const
            });
 }
 
+// Returns a source that retains events of the log, if none that does keeps all wanted topics.
+Source* narrow_retainer(const wire::LogId& log, const std::vector<Source*>& sources) {
+    Source* widest = best_of(log, sources, [&](const Source& source) {
+        const Holding& holding = source.logs.at(log);
+        return retains(holding) ? std::optional(holding.is_partial) : std::nullopt;
+    });
+    return widest != nullptr && widest->logs.at(log).is_partial ? widest : nullptr;
+}
+
 // A keeper may have followed the log further than it has had events. Its word counts up to an end that is listed.
 wire::Position end_of_retained(const wire::LogId& log, const std::vector<Source*>& sources, const Holding& holding) {
     if (!holding.spans.empty()) return {};
@@ -143,9 +153,15 @@ void Subscription::choose_last(const wire::LogId& log, Track& track, const std::
     if (!cursor_.logs.contains(log) && !make_cursor_room()) return;
     cursor_.logs.try_emplace(log, wire::LogCursor{.is_starting = true});
     if (!track.has_older_last) note_owed_last(log, older != nullptr ? older->logs.at(log) : *holding);
-    if (older == nullptr || track.has_older_last) return read_last(log, track, *current, wire::kBeyondAll);
     const wire::Position reach = reach_of(*holding);
-    if (is_split(log, sources, older->logs.at(log), reach) && cursor_.logs.at(log).gap_end < reach) {
+    const bool has_split = older != nullptr && is_split(log, sources, older->logs.at(log), reach);
+    if (Source* narrow = narrow_retainer(log, sources);
+        narrow != nullptr && reach.offset != 0 && !has_split && !std::exchange(narrow->was_told_partial, true))
+        sink_.take(Complaint{narrow->info.id,
+                             "it does not keep all of these topics, so old last events may be absent; "
+                             "a narrower pattern may read more"});
+    if (older == nullptr || track.has_older_last) return read_last(log, track, *current, wire::kBeyondAll);
+    if (has_split && cursor_.logs.at(log).gap_end < reach) {
         sink_.take(Complaint{older->info.id, "it has only some of the last events of log " + text_of(log) +
                                                  "; a narrower pattern reads the others"});
         report_gap(log, {{}, reach}, GapReason::missing);
