@@ -88,6 +88,31 @@ def what_a_group_cannot_do_is_refused_in_words(home):
         assert "today" in hub.say("sub", "acme/**", "--group", "books", "--until-caught-up"), "and that one has not moved"
 
 
+def only_a_keeper_that_may_publish_dead_letters_serves_a_group(home):
+    with Hosts(home) as hosts:
+        hub = hosts.init("farm", "--no-keep")
+        too_few = "--keep", "**", "--subscribe", "**"
+        enough = *too_few, "--publish", "*/dead-letters/*"
+        assert "no consumer groups" in hub.run("invite", *too_few)[2] and "groups" not in hub.run("invite", *enough)[2]
+        first = hosts.join(hub, "keeper", "--keep", "**", grants=too_few)
+        code, _, errors = hub.run("sub", "acme/**", "--group", "work", "--until-caught-up")
+        assert code == 4 and "--publish 'acme/dead-letters/work'" in errors, (code, errors)
+
+        second = hosts.join(hub, "keeper", "--keep", "**", grants=enough)
+        with cli.Program(hub.home, "sub", "**", "--group", "work", "--attempts", "1", "--exec", "grep -v bad") as member:
+            def gets_past_a_failure(keeper):
+                hub.say("pub", "acme/jobs", stdin=b"bad\ngood\n")
+                cli.wait_until(lambda: any(row["keeper"] == keeper.name and row["dead_letters"] and not row["lag"] for row in groups_at(hub).values()),
+                               30, f"{keeper.name} has settled both")
+
+            gets_past_a_failure(second)
+            hub.say("set", first.name, *enough)
+            hub.say("set", second.name, *too_few)
+            cli.wait_until(lambda: groups_at(hub)["work"]["members"] and groups_at(hub)["work"]["keeper"] == first.name, 30, "the other takes over")
+            gets_past_a_failure(first)
+            assert member.proc.poll() is None, member.errors()
+
+
 def eight_workers_lose_nothing_while_they_and_a_keeper_are_killed(home):
     """Each worker is a leaf of its own, and dies with it. Prints the duplicates, and the longest pause of a topic."""
     rng, topics, done = random.Random(1), 16, home / "done"
@@ -137,4 +162,5 @@ def eight_workers_lose_nothing_while_they_and_a_keeper_are_killed(home):
 
 if __name__ == "__main__":
     sys.exit(cli.main([a_group_remembers_and_is_rewound_and_deleted, a_command_acknowledges_by_its_exit_code,
-                       what_a_group_cannot_do_is_refused_in_words, eight_workers_lose_nothing_while_they_and_a_keeper_are_killed]))
+                       what_a_group_cannot_do_is_refused_in_words, only_a_keeper_that_may_publish_dead_letters_serves_a_group,
+                       eight_workers_lose_nothing_while_they_and_a_keeper_are_killed]))

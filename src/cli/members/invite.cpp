@@ -53,10 +53,12 @@ int run_invite(const cli::Parsed& parsed) {
         request["authority_secret"] = base::hex_encode(authority->key.seed());
     }
     const int code = show_reply(parsed, ask_issuer(parsed, request), token_line);
-    if (code == 0 && parsed.has("--keep") && !parsed.has("--json"))
-        cli::complain(
-            "the token only allows the new node to keep events; to enable that, use: grapevine join TOKEN --keep '" +
-            parsed.list("--keep").front() + "'");
+    if (code != 0 || !parsed.has("--keep") || parsed.has("--json")) return code;
+    cli::complain(
+        "the token only allows the new node to keep events; to enable that, use: grapevine join TOKEN --keep '" +
+        parsed.list("--keep").front() + "'");
+    if (!parsed.has("--subscribe") || !parsed.has("--publish"))
+        cli::complain("it will serve no consumer groups; that also takes --subscribe and --publish '*/dead-letters/*'");
     return code;
 }
 

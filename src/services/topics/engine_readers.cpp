@@ -74,6 +74,7 @@ void Engine::on_peer_changed(const base::EndpointId& peer) {
 
 void Engine::on_own_rights_changed() {
     each([](Subscription& subscription) { subscription.sources().retry_all(); });
+    groups_->coordinator().check_own_rights();
 }
 
 void Engine::each(const std::function<void(Subscription&)>& visit) {

@@ -71,14 +71,23 @@ void Coordinator::finish(LinkId link, wire::GroupAnswer answer) {
     ending_.insert(link);
 }
 
-std::optional<wire::GroupAnswer> Coordinator::refusal(const Client& client, const std::string& pattern) {
+std::optional<std::string> Coordinator::why_not_to_serve(const wire::GroupId& id) const {
+    using enum wire::TopicRight;
+    if (!wire::covers(parts_.config.keep, id.pattern)) return "it does not keep all of them";
+    const base::EndpointId& self = parts_.reading.self;
+    const std::string letters = dead_letter_topic(id.tenant() == "**" ? "*" : id.tenant(), id.name);
+    if (port_.may(self, keep, id.pattern) && port_.may(self, subscribe, id.pattern) &&
+        port_.may(self, publish, letters))
+        return std::nullopt;
+    return "to serve a group, its ticket must grant --keep and --subscribe for the pattern, and --publish '" + letters +
+           "' (grapevine set)";
+}
+
+std::optional<wire::GroupAnswer> Coordinator::refusal(const Client& client, const wire::GroupId& id) {
     using enum wire::GroupVerdict;
-    if (const auto may = port_.may(client.peer, wire::TopicRight::subscribe, pattern); !may)
+    if (const auto may = port_.may(client.peer, wire::TopicRight::subscribe, id.pattern); !may)
         return wire::GroupAnswer{denied, may.error().message};
-    if (!wire::covers(parts_.config.keep, pattern)) return wire::GroupAnswer{not_kept, "it does not keep all of them"};
-    for (const auto right : {wire::TopicRight::keep, wire::TopicRight::subscribe})
-        if (!port_.may(parts_.reading.self, right, pattern))
-            return wire::GroupAnswer{not_kept, "to serve a group, its ticket must grant --keep and --subscribe"};
+    if (auto why = why_not_to_serve(id)) return wire::GroupAnswer{not_kept, std::move(*why)};
     if (is_draining_) return wire::GroupAnswer{failed, "it is leaving"};
     return std::nullopt;
 }
@@ -87,8 +96,17 @@ void Coordinator::check_rights_of(const base::EndpointId& peer) {
     for (auto& [id, session] : sessions_)
         for (const LinkId link : std::set(session.clients))
             if (const Client& client = clients_.at(link); client.peer == peer)
-                if (auto refused = refusal(client, std::get<wire::JoinGroup>(client.first).pattern))
-                    finish(link, std::move(*refused));
+                if (auto refused = refusal(client, id)) finish(link, std::move(*refused));
+}
+
+void Coordinator::check_own_rights() {
+    for (auto next = sessions_.begin(); next != sessions_.end();) {
+        auto& [id, session] = *next++;
+        const auto why = why_not_to_serve(id);
+        if (!why) continue;
+        if (session.dispatcher) note_progress(session);
+        end_session(wire::GroupId(id), {wire::GroupVerdict::not_kept, *why});
+    }
 }
 
 void Coordinator::join(LinkId link, Client& client, const wire::JoinGroup& request) {
@@ -96,8 +114,8 @@ void Coordinator::join(LinkId link, Client& client, const wire::JoinGroup& reque
         return finish(link, {wire::GroupVerdict::invalid, name.error().message});
     if (const auto name = check_group_name(request.name.substr(client.prefix.size())); !name)
         return finish(link, {wire::GroupVerdict::invalid, name.error().message});
-    if (auto refused = refusal(client, request.pattern)) return finish(link, std::move(*refused));
     const wire::GroupId id{request.pattern, request.name};
+    if (auto refused = refusal(client, id)) return finish(link, std::move(*refused));
     const auto of_mesh = std::ranges::count_if(table_.all(), [&](const auto& entry) {
         return client.may_use(entry.first.name) && entry.first != id && entry.second.is_in_use();
     });

@@ -4,8 +4,8 @@
 // progress, and answers operators.
 //
 // Rules
-//  1. A keeper serves a group only if it keeps the whole pattern and may subscribe to it. A consumer or an operator
-//     needs the right to subscribe to it.
+//  1. A keeper serves a group only if it keeps the whole pattern, may subscribe to it, and may publish its dead
+//     letters. A consumer or an operator needs the right to subscribe to it.
 //  2. Before it serves a group, a keeper asks the others for their records. If one serves the group, or is about to and
 //     has the lower rank, the consumers are sent there, unless they insist.
 //  3. If two keepers find that both serve a group, one without consumers gives way, or else the one with the higher
@@ -61,6 +61,8 @@ public:
     // Takes over a link whose first frame was JoinGroup, ManageGroups or ShareGroups.
     void adopt(LinkId link, const base::EndpointId& peer, wire::LogFrame first);
     void check_rights_of(const base::EndpointId& peer);
+    // Gives up the groups that this keeper may no longer serve.
+    void check_own_rights();
     // Drops the events of the log that wait for consumers.
     void on_purged(const wire::LogId& log);
     void reconsider() { is_dirty_ = true; }
@@ -116,8 +118,9 @@ private:
     void read(LinkId link);
     void detach(LinkId link, Dispatcher::Departure departure);
     void finish(LinkId link, wire::GroupAnswer answer);
-    // Returns the refusal, if the client may not use a group of this pattern here.
-    [[nodiscard]] std::optional<wire::GroupAnswer> refusal(const Client& client, const std::string& pattern);
+    [[nodiscard]] std::optional<std::string> why_not_to_serve(const wire::GroupId& id) const;
+    // Returns the refusal, if the client may not use the group here.
+    [[nodiscard]] std::optional<wire::GroupAnswer> refusal(const Client& client, const wire::GroupId& id);
     void join(LinkId link, Client& client, const wire::JoinGroup& request);
     void admit(LinkId link, Session& session);
     [[nodiscard]] std::optional<std::string> why_not_to_create(const wire::GroupRecord& record,

@@ -78,8 +78,8 @@ void Coordinator::list(LinkId link) {
 
 void Coordinator::manage(LinkId link, Client& client, const wire::ManageGroups& request) {
     if (request.action == wire::GroupAction::list) return begin_listing(link, client);
-    if (auto refused = refusal(client, request.pattern)) return finish(link, std::move(*refused));
     const wire::GroupId id{request.pattern, request.name};
+    if (auto refused = refusal(client, id)) return finish(link, std::move(*refused));
     StoredGroup* group = table_.find(id);
     if (group == nullptr || !group->record.exists() || !client.may_use(id.name))
         return finish(link, {wire::GroupVerdict::invalid, "this keeper has no such group"});

@@ -188,7 +188,7 @@ void Dispatcher::rest(Queue& queue, base::Duration time) {
 void Dispatcher::bury(Queue& queue) {
     const auto& [log, topic] = *queue.key;
     Pending& event = queue.events.front();
-    const std::string to = log.tenant + '/' + std::string(kDeadLetters) + '/' + name_;
+    const std::string to = dead_letter_topic(log.tenant, name_);
     if (!queue.dead_letter && !names_dead_letters(topic)) {
         const std::string source = log.publisher.hex() + '/' + log.tenant + '/' + std::to_string(event.position.epoch) +
                                    '/' + std::to_string(event.position.offset);

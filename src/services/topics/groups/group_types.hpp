@@ -39,6 +39,10 @@ struct Membership {
 base::Status check(const Membership& membership);
 base::Status check_group_name(std::string_view name);
 
+inline std::string dead_letter_topic(std::string_view tenant, const std::string& group) {
+    return std::string(tenant) + '/' + std::string(kDeadLetters) + '/' + group;
+}
+
 // A start by age that means the same moment after `waited`.
 inline wire::ReadStart aged(wire::ReadStart start, base::Duration waited) {
     if (start.is_by_age())
