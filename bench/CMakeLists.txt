@@ -31,7 +31,7 @@ foreach(source IN LISTS sources)
     target_include_directories(bench_${stem} PRIVATE "${PROJECT_SOURCE_DIR}")
     add_dependencies(benches bench_${stem})
 endforeach()
-add_dependencies(benches programs)
+add_dependencies(benches programs grapevine grapevine_c)  # events.py and groups.py load the shared libraries.
 if(GRAPEVINE_TESTS)
     set_property(TARGET bench_console_server PROPERTY EXCLUDE_FROM_ALL FALSE)  # For tests/console_fabrics_test.py.
 endif()
