@@ -121,6 +121,20 @@ TEST_F(RetainedEvents, AreSaidToBeAbsentIfOnlyANarrowKeeperIsThere) {
     EXPECT_EQ(last_events("acme/a"), (Lines{"a1", "incomplete"}));
 }
 
+TEST_F(RetainedEvents, AreSaidToBeAbsentAlsoIfTheNarrowKeeperRetainsNothingOfTheirPublisher) {
+    start({.has_disk = true, .keep = {"acme/c"}, .retention_age = 1h, .keep_last = {"acme/c"}});
+    world_.run_for(1min);
+    publish(publisher_, {"b2"}, "acme/b");
+    world_.run_for(6h);
+    EXPECT_EQ(last_events("acme/**"), (Lines{"a1", "b2", "caught up"}));
+    retire(hub_);
+    for (const bool is_publisher_there : {true, false}) {
+        if (!is_publisher_there) retire(publisher_);
+        EXPECT_EQ(last_events("acme/**"), (Lines{"complaint", "incomplete"}));
+        EXPECT_EQ(last_events("acme/c"), Lines{"incomplete"});
+    }
+}
+
 TEST_F(RetainedEvents, ComeWithoutAGapFromANewKeeperThatHasOnlyThem) {
     hub_.config.keep_last = {"acme/a"};
     restart(hub_);

@@ -266,6 +266,7 @@ private:
     // subscription_last.cpp
     [[nodiscard]] bool is_starting(const wire::LogId& log) const;
     void choose_last(const wire::LogId& log, Track& track, const std::vector<Source*>& sources);
+    void warn_if_narrow(const wire::LogId& log, const std::vector<Source*>& sources);
     void read_last(const wire::LogId& log, Track& track, Source& source, wire::Position until);
     void note_owed_last(const wire::LogId& log, const Holding& oldest);
     void report_owed_last(const wire::LogId& log);

@@ -103,13 +103,15 @@ bool is_split(const wire::LogId& log, const std::vector<Source*>& sources, const
            });
 }
 
-// Returns a source that retains events of the log, if none that does keeps all wanted topics.
-Source* narrow_retainer(const wire::LogId& log, const std::vector<Source*>& sources) {
-    Source* widest = best_of(log, sources, [&](const Source& source) {
+// Returns a keeper of only some wanted topics, if no better one is there. One that retains events is better than one
+// that does not.
+Source* narrow_keeper(const wire::LogId& log, const std::vector<Source*>& sources) {
+    Source* best = best_of(log, sources, [&](const Source& source) {
         const Holding& holding = source.logs.at(log);
-        return retains(holding) ? std::optional(holding.is_partial) : std::nullopt;
+        const std::pair rank(!retains(holding), holding.is_partial);
+        return retains(holding) || source.keeps() ? std::optional(rank) : std::nullopt;
     });
-    return widest != nullptr && widest->logs.at(log).is_partial ? widest : nullptr;
+    return best != nullptr && best->logs.at(log).is_partial ? best : nullptr;
 }
 
 // A keeper may have followed the log further than it has had events. Its word counts up to an end that is listed.
@@ -127,6 +129,14 @@ wire::Position end_of_retained(const wire::LogId& log, const std::vector<Source*
 bool Subscription::is_starting(const wire::LogId& log) const {
     const auto cursor = cursor_.logs.find(log);
     return cursor != cursor_.logs.end() ? cursor->second.is_starting : cursor_.wants_last && cursor_.start.is_by_age();
+}
+
+void Subscription::warn_if_narrow(const wire::LogId& log, const std::vector<Source*>& sources) {
+    Source* narrow = narrow_keeper(log, sources);
+    if (narrow == nullptr || std::exchange(narrow->was_told_partial, true)) return;
+    sink_.take(Complaint{narrow->info.id,
+                         "it does not keep all of these topics, so old last events may be absent; "
+                         "a narrower pattern may read more"});
 }
 
 // Waits for the keepers, because one may retain what the others have let expire. Keepers may come and go for ever,
@@ -148,18 +158,14 @@ void Subscription::choose_last(const wire::LogId& log, Track& track, const std::
         !is_whole && first.info.id == log.publisher && !first.is_listed && !first.is_given_up && !first.is_gone)
         return sources_.need(first);
     track.is_behind = current != nullptr;
-    if (current == nullptr) return;
+    if (current == nullptr) return warn_if_narrow(log, sources);
     Source* older = older_source(log, sources, *current);
     if (!cursor_.logs.contains(log) && !make_cursor_room()) return;
     cursor_.logs.try_emplace(log, wire::LogCursor{.is_starting = true});
     if (!track.has_older_last) note_owed_last(log, older != nullptr ? older->logs.at(log) : *holding);
     const wire::Position reach = reach_of(*holding);
     const bool has_split = older != nullptr && is_split(log, sources, older->logs.at(log), reach);
-    if (Source* narrow = narrow_retainer(log, sources);
-        narrow != nullptr && reach.offset != 0 && !has_split && !std::exchange(narrow->was_told_partial, true))
-        sink_.take(Complaint{narrow->info.id,
-                             "it does not keep all of these topics, so old last events may be absent; "
-                             "a narrower pattern may read more"});
+    if (reach.offset != 0 && !has_split) warn_if_narrow(log, sources);
     if (older == nullptr || track.has_older_last) return read_last(log, track, *current, wire::kBeyondAll);
     if (has_split && cursor_.logs.at(log).gap_end < reach) {
         sink_.take(Complaint{older->info.id, "it has only some of the last events of log " + text_of(log) +
