@@ -12,6 +12,10 @@ import time
 import cli_support as cli
 from join_support import LOOPBACK, Hosts
 
+# The grants of a keeper that is to serve groups.
+TOO_FEW = "--keep", "**", "--subscribe", "**"
+ENOUGH = *TOO_FEW, "--publish", "*/dead-letters/*"
+
 
 def groups_at(host):
     return {row["name"]: row for row in host.ask("groups")["groups"]}
@@ -91,14 +95,13 @@ def what_a_group_cannot_do_is_refused_in_words(home):
 def only_a_keeper_that_may_publish_dead_letters_serves_a_group(home):
     with Hosts(home) as hosts:
         hub = hosts.init("farm", "--no-keep")
-        too_few = "--keep", "**", "--subscribe", "**"
-        enough = *too_few, "--publish", "*/dead-letters/*"
-        assert "no consumer groups" in hub.run("invite", *too_few)[2] and "groups" not in hub.run("invite", *enough)[2]
-        first = hosts.join(hub, "keeper", "--keep", "**", grants=too_few)
+        assert "no consumer groups" in hub.run("invite", *TOO_FEW)[2] and "groups" not in hub.run("invite", *ENOUGH)[2]
+        assert "no consumer groups" in hub.run("invite", *TOO_FEW, "--publish", "acme/orders/**")[2]
+        first = hosts.join(hub, "keeper", "--keep", "**", grants=TOO_FEW)
         code, _, errors = hub.run("sub", "acme/**", "--group", "work", "--until-caught-up")
         assert code == 4 and "--publish 'acme/dead-letters/work'" in errors, (code, errors)
 
-        second = hosts.join(hub, "keeper", "--keep", "**", grants=enough)
+        second = hosts.join(hub, "keeper", "--keep", "**", grants=ENOUGH)
         with cli.Program(hub.home, "sub", "**", "--group", "work", "--attempts", "1", "--exec", "grep -v bad") as member:
             def gets_past_a_failure(keeper):
                 hub.say("pub", "acme/jobs", stdin=b"bad\ngood\n")
@@ -106,11 +109,43 @@ def only_a_keeper_that_may_publish_dead_letters_serves_a_group(home):
                                30, f"{keeper.name} has settled both")
 
             gets_past_a_failure(second)
-            hub.say("set", first.name, *enough)
-            hub.say("set", second.name, *too_few)
+            hub.say("set", first.name, *ENOUGH)
+            hub.say("set", second.name, *TOO_FEW)
             cli.wait_until(lambda: groups_at(hub)["work"]["members"] and groups_at(hub)["work"]["keeper"] == first.name, 30, "the other takes over")
             gets_past_a_failure(first)
             assert member.proc.poll() is None, member.errors()
+
+
+def members_say_which_grant_their_keeper_has_lost_and_go_on_when_it_is_back(home):
+    with Hosts(home) as hosts:
+        hub = hosts.init("farm", "--no-keep")
+        keeper = hosts.join(hub, "keeper", "--keep", "**", grants=ENOUGH)
+        with cli.Program(hub.home, "sub", "acme/**", "--group", "far", "--count", "1") as far, \
+                cli.Program(keeper.home, "sub", "acme/**", "--group", "near", "--count", "1") as near:
+            cli.wait_until(lambda: sum(len(row["members"]) for row in groups_at(hub).values()) == 2, 30, "both have joined")
+            hub.say("set", keeper.name, *TOO_FEW)
+            cli.wait_until(lambda: all("--publish 'acme/dead-letters/" in one.errors() for one in (far, near)), 30, "both name the grant")
+            hub.say("pub", "acme/jobs", "late")
+            hub.say("set", keeper.name, *ENOUGH)
+            for member in far, near:
+                assert member.proc.wait(30 * cli.SLOW) == 0, member.errors()
+
+
+def a_group_is_changed_at_a_keeper_that_may_serve_it(home):
+    """The asking keeper's own answer comes first, and it has the same copy as the hub."""
+    with Hosts(home) as hosts:
+        hub = hosts.init("farm")
+        keeper = hosts.join(hub, "keeper", "--keep", "**", grants=TOO_FEW)
+        for group in "one", "two":
+            keeper.say("sub", "acme/**", "--group", group, "--until-caught-up")
+        cli.wait_until(lambda: {"events.group_lag.acme/one", "events.group_lag.acme/two"} <= keeper.ask("status")["counters"].keys(), 30,
+                       "the keeper has copies")
+        hub.program.end()
+        hub.start("node")
+        cli.wait_until(lambda: keeper.run("groups")[0] == 0, 30, "the hub answers")
+        keeper.say("groups", "--rewind", "one", "--to", "start")
+        keeper.say("groups", "--delete", "two")
+        assert list(groups_at(hub)) == ["one"]
 
 
 def eight_workers_lose_nothing_while_they_and_a_keeper_are_killed(home):
@@ -163,4 +198,5 @@ def eight_workers_lose_nothing_while_they_and_a_keeper_are_killed(home):
 if __name__ == "__main__":
     sys.exit(cli.main([a_group_remembers_and_is_rewound_and_deleted, a_command_acknowledges_by_its_exit_code,
                        what_a_group_cannot_do_is_refused_in_words, only_a_keeper_that_may_publish_dead_letters_serves_a_group,
+                       members_say_which_grant_their_keeper_has_lost_and_go_on_when_it_is_back, a_group_is_changed_at_a_keeper_that_may_serve_it,
                        eight_workers_lose_nothing_while_they_and_a_keeper_are_killed]))

@@ -1,5 +1,7 @@
 // `grapevine invite` and `invites`: the tokens of an issuer.
 
+#include <algorithm>
+
 #include "api/toolkit/json.hpp"
 #include "base/durations.hpp"
 #include "base/encoding.hpp"
@@ -9,6 +11,7 @@
 #include "cli/mesh/mesh_options.hpp"
 #include "cli/shared/json_rows.hpp"
 #include "cli/shared/terminal.hpp"
+#include "kernel/wire/topic_names.hpp"
 #include "services/admission/core/calendar.hpp"
 #include "services/admission/wire/join_token.hpp"
 
@@ -57,7 +60,10 @@ int run_invite(const cli::Parsed& parsed) {
     cli::complain(
         "the token only allows the new node to keep events; to enable that, use: grapevine join TOKEN --keep '" +
         parsed.list("--keep").front() + "'");
-    if (!parsed.has("--subscribe") || !parsed.has("--publish"))
+    const auto has_dead_letters = [](const std::string& granted) {
+        return wire::overlaps(granted, "*/dead-letters/*");
+    };
+    if (!parsed.has("--subscribe") || std::ranges::none_of(parsed.list("--publish"), has_dead_letters))
         cli::complain("it will serve no consumer groups; that also takes --subscribe and --publish '*/dead-letters/*'");
     return code;
 }

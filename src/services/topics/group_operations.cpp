@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <functional>
+#include <iterator>
 #include <map>
 #include <tuple>
 
@@ -56,6 +57,20 @@ CallResult result_of(const NodeView& view, const KeptGroup& kept, const wire::Gr
                       "keeper " + keeper + ": " + base::printable(answer.text, wire::kGroupTextMax));
 }
 
+// Asks `fits` in turn, until one does not answer that it may not serve the group.
+void ask_to_change(const NodeView& view, Topics& service, wire::ManageGroups request, std::vector<KeptGroup> fits,
+                   const Reply& reply) {
+    request.pattern = fits.front().second.pattern;
+    topics::GroupQuery change{request, fits.front().first};
+    change.done = [&view, &service, request, fits = std::move(fits), reply](const topics::GroupReport& done) {
+        const wire::GroupAnswer& answer = done.answers.at(fits.front().first);
+        if (answer.verdict != wire::GroupVerdict::not_kept || fits.size() == 1)
+            return reply(result_of(view, fits.front(), answer));
+        ask_to_change(view, service, request, {fits.begin() + 1, fits.end()}, reply);
+    };
+    if (const auto begun = service.inquire(std::move(change), view.now()); !begun) reply(tl::unexpected(begun.error()));
+}
+
 }  // namespace
 
 void list_groups(const Call& call, const Reply& reply) {
@@ -107,12 +122,12 @@ void change_group(const Call& call, const Reply& reply) {
                 text += ' ' + one.second.pattern;
             return reply(base::invalid(text));
         }
-        topics::GroupQuery change{{request.action, kept.second.pattern, request.name, request.start}, kept.first};
-        change.done = [reply, kept, &view](const topics::GroupReport& done) {
-            reply(result_of(view, kept, done.answers.at(kept.first)));
-        };
-        if (const auto begun = service.inquire(std::move(change), view.now()); !begun)
-            reply(tl::unexpected(begun.error()));
+        fits.resize(1);
+        std::ranges::copy_if(report.groups, std::back_inserter(fits), [&](const KeptGroup& other) {
+            return other.first != kept.first && other.second.name == kept.second.name &&
+                   other.second.pattern == kept.second.pattern && other.second.generation == kept.second.generation;
+        });
+        ask_to_change(view, service, request, std::move(fits), reply);
     };
     if (const auto begun = call.use<Topics>().inquire(std::move(query), call.now()); !begun)
         reply(tl::unexpected(begun.error()));

@@ -143,9 +143,15 @@ void Consumer::give_up_on_keeper(const std::string& why) {
     unlink();
 }
 
+// An application that waits already is told of a new reason, because somebody has to act on it.
+void Consumer::pass_over_keeper(const std::string& why) {
+    const Rejection before = std::exchange(rejections_[link_->keeper], {why, parts_.port.now() + kRetryMax, true});
+    if (before.why != why) has_told_of_wait_ = false;
+    unlink();
+}
+
 void Consumer::on_closed(LinkId /*link*/, const LinkEnd& end) {
-    end.is_irrelevant ? on_answer({wire::GroupVerdict::not_kept, "it may not serve this node"})
-                      : give_up_on_keeper(end.why);
+    end.is_irrelevant ? pass_over_keeper("it may not serve this node") : give_up_on_keeper(end.why);
 }
 
 void Consumer::on_holder_changed(const base::EndpointId& id) {
@@ -176,28 +182,41 @@ void Consumer::choose_keeper() {
     });
     bool is_awaiting = has_local;
     std::optional<std::tuple<bool, std::uint64_t, base::EndpointId>> best;
+    std::optional<base::TimePoint> unfit_until;
     for (const auto& [id, holder] : parts_.holders) {
         const auto rejection = rejections_.find(id);
-        const bool is_rejected = rejection != rejections_.end();
-        if (!holder.holdings.keeps.may_match(pattern) || (is_rejected && !rejection->second.until)) continue;
+        const bool is_rejected = rejection != rejections_.end() && rejection->second.until > now;
+        if (!holder.holdings.keeps.may_match(pattern)) continue;
+        if (is_rejected && rejection->second.is_unfit) {
+            unfit_until = base::earliest(unfit_until, rejection->second.until);
+            continue;
+        }
         has_local = has_local || !holder.is_remote;
         is_awaiting = true;
         const std::tuple rank(holder.is_remote, rank_of(id, membership_.group), id);
-        if (is_rejected && *rejection->second.until > now)
+        if (is_rejected)
             look_at_ = base::earliest(look_at_, rejection->second.until);
         else if (!best || rank < *best)
             best = rank;
     }
     if (best && (!std::get<0>(*best) || (!has_local && !is_searching))) return dial(std::get<2>(*best));
-    if (is_searching || (look_at_ && backoff_ < kSilenceMax)) return;
+    const bool is_early = is_searching || (look_at_ && backoff_ < kSilenceMax);
+    look_at_ = base::earliest(look_at_, unfit_until);
+    if (!is_early) explain_wait(is_awaiting, unfit_until.has_value());
+}
+
+void Consumer::explain_wait(bool is_awaiting, bool has_unfit) {
+    const wire::Patterns pattern{membership_.pattern};
     const auto may = parts_.port.may(parts_.self, wire::TopicRight::subscribe, membership_.pattern);
     if (!may && !is_awaiting && parts_.port.unreached(pattern).empty())
         return end(base::ErrorCode::denied, {}, may.error().message);
-    std::string why = "no keeper of " + membership_.pattern + (is_awaiting ? " is in reach" : " is known");
+    std::string why = "no keeper " + std::string(has_unfit ? "that can serve " : "of ") + membership_.pattern +
+                      (is_awaiting ? " is in reach" : " is known");
     for (const Awaited& one : awaited())
         why += "; " + (one.holder ? one.holder->short_hex() + ": " : "") + one.why;
     if (!is_awaiting && !was_member() && parts_.port.unreached(pattern).empty())
-        return end(base::ErrorCode::not_found, {}, why + "; a group needs one, such as a node with --keep");
+        return end(base::ErrorCode::not_found, {},
+                   why + (has_unfit ? "" : "; a group needs one, such as a node with --keep"));
     if (std::exchange(has_told_of_wait_, true)) return;
     tell(Complaint{{}, "group " + membership_.group + " waits: " + why});
     tell(CaughtUp{std::max<std::size_t>(1, awaited().size())});
@@ -256,7 +275,7 @@ void Consumer::on_answer(const wire::GroupAnswer& answer) {
             dial(answer.keeper);
             link_->was_named = true;
             return;
-        case not_kept: rejections_[link.keeper] = {text, std::nullopt}; return unlink();
+        case not_kept: return pass_over_keeper(text);
         case failed: return give_up_on_keeper(text);
         case denied: return end(base::ErrorCode::denied, link.keeper, text);
         case invalid: return end(base::ErrorCode::invalid, link.keeper, text);

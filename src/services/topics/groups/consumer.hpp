@@ -84,12 +84,15 @@ private:
     };
     struct Rejection {
         std::string why;
-        std::optional<base::TimePoint> until;  // If absent, the keeper does not keep the pattern.
+        base::TimePoint until;
+        bool is_unfit = false;  // It may not serve the group, so it is not waited for. Its grants can change unseen.
     };
 
     void on_ready(LinkId /*link*/) override { is_dirty_ = has_heard_ = true; }
     void on_closed(LinkId link, const LinkEnd& end) override;
     void choose_keeper();
+    // Tells the application why no keeper serves it. Ends a new member if none is to be expected.
+    void explain_wait(bool is_awaiting, bool has_unfit);
     void dial(const base::EndpointId& keeper);
     // Returns false if a keeper may not send this frame.
     [[nodiscard]] bool on_frame(wire::LogFrame& frame);
@@ -101,6 +104,7 @@ private:
     void on_answer(const wire::GroupAnswer& answer);
     void unlink();
     void give_up_on_keeper(const std::string& why);
+    void pass_over_keeper(const std::string& why);
     void end(base::ErrorCode code, const base::EndpointId& keeper, const std::string& text);
     void acknowledge(std::uint64_t number, wire::GroupOutcome outcome, std::string_view why);
     [[nodiscard]] std::optional<base::TimePoint> return_at() const;
