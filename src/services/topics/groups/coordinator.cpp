@@ -265,6 +265,7 @@ void Coordinator::end_session(const wire::GroupId& id, const wire::GroupAnswer& 
     for (const LinkId link : std::set(session.clients))
         finish(link, answer);
     if (session.subscription) session.subscription->sources().close_all();
+    if (session.dispatcher) session.dispatcher->clear_trouble();
     session.stored->role = wire::GroupRole::none;
     peers_.stop_asking(id);
     sessions_.erase(found);

@@ -142,6 +142,7 @@ void Dispatcher::on_done(Consumer& consumer, Queue& queue) {
 
 // The queue must be leased, or else in neither `unleased_` nor `resting_`.
 void Dispatcher::settle_first(Queue& queue) {
+    if (held_up_ == &queue) clear_trouble();
     --unsettled_;
     const std::uint64_t batch = queue.events.front().batch;
     if (--batches_.at(batch).unsettled == 0) bytes_ -= batches_.extract(batch).mapped().bytes.size();
@@ -185,6 +186,14 @@ void Dispatcher::rest(Queue& queue, base::Duration time) {
     resting_.emplace(queue.due_at, *queue.key);
 }
 
+void Dispatcher::report_trouble(std::string text) {
+    parts_.port.report(LogTrouble{"group " + name_ + " of " + parts_.settled.pattern, std::move(text)});
+}
+
+void Dispatcher::clear_trouble() {
+    if (std::exchange(held_up_, nullptr) != nullptr) report_trouble("");
+}
+
 void Dispatcher::bury(Queue& queue) {
     const auto& [log, topic] = *queue.key;
     Pending& event = queue.events.front();
@@ -199,13 +208,13 @@ void Dispatcher::bury(Queue& queue) {
             if (!wire::check_event(0, headers)) headers.pop_back();
         }
         const auto published = parts_.dead_letters.publish(to, headers, event.content.payload);
-        if (std::exchange(is_burial_refused_, !published) != !published)
-            parts_.port.report(LogTrouble{
-                "group " + name_, published
-                                      ? ""
-                                      : "group " + name_ +
-                                            ": an event that has failed holds up its topic, because it cannot go to " +
-                                            to + ": " + published.error().message});
+        if (published && held_up_ == &queue) clear_trouble();
+        if (!published && held_up_ == nullptr) {
+            held_up_ = &queue;
+            report_trouble("group " + name_ +
+                           ": an event that has failed holds up its topic, because it cannot go to " + to + ": " +
+                           published.error().message);
+        }
         if (!published) return rest(queue, kBackoffMin);
         queue.dead_letter = *published;
         event.sent_at = parts_.port.now();

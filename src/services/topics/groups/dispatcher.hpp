@@ -65,6 +65,8 @@ public:
     void remove(LinkId link, Departure departure);
     // Returns false if a consumer may not send this frame.
     [[nodiscard]] bool on_frame(LinkId link, const wire::LogFrame& frame);
+    // Ends its health issue, if it has one. Call before it is destroyed.
+    void clear_trouble();
     // Sends what can be sent.
     void run();
     // `reading` must be the subscription of which this is the sink.
@@ -160,6 +162,7 @@ private:
     void abandon(Consumer& consumer, Queue& queue, const std::string& why);
     void rest(Queue& queue, base::Duration time);
     void bury(Queue& queue);
+    void report_trouble(std::string text);
     void wake_at(base::TimePoint time) { deadline_ = base::earliest(deadline_, time); }
 
     Parts parts_;
@@ -173,7 +176,8 @@ private:
     std::size_t unsettled_ = 0, bytes_ = 0;
     std::uint64_t last_order_ = 0, last_lease_ = 0, dead_letters_ = 0;
     std::optional<base::TimePoint> deadline_;
-    bool was_reopened_ = false, is_burial_refused_ = false, has_told_of_expired_ = false;
+    const Queue* held_up_ = nullptr;  // The one whose refused dead letter is a health issue.
+    bool was_reopened_ = false, has_told_of_expired_ = false;
 };
 
 }  // namespace grapevine::services::topics
