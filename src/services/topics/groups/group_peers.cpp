@@ -20,10 +20,14 @@ wire::GroupUpdate update_since(const StoredGroup& group, std::uint64_t version) 
             false};
 }
 
+wire::TenantSet kept_now_or_before(const HolderInfo& holder) {
+    return {holder.holdings.keeps.bits | holder.holdings.retired.bits};
+}
+
 }  // namespace
 
 void GroupPeers::set(const base::EndpointId& id, const HolderInfo* holder) {
-    const bool is_keeper = holder != nullptr && !holder->is_remote && !holder->holdings.keeps.empty();
+    const bool is_keeper = holder != nullptr && !holder->is_remote && !kept_now_or_before(*holder).empty();
     const auto known = peers_.find(id);
     if (known == peers_.end()) {
         if (is_keeper) peers_.emplace(id, Peer{*holder}), is_dirty_ = true;
@@ -64,9 +68,13 @@ void GroupPeers::on_closed(LinkId link, const LinkEnd& /*end*/) {
     is_dirty_ = true;
 }
 
-bool GroupPeers::may_keep(const Peer& peer, const std::string& pattern) {
-    return peer.info.holdings.keeps.may_match({&pattern, 1}) &&
+bool GroupPeers::may_have(const Peer& peer, const std::string& pattern) {
+    return kept_now_or_before(peer.info).may_match({&pattern, 1}) &&
            port_.cover(peer.info.id, wire::TopicRight::keep, pattern) == Cover::all;
+}
+
+bool GroupPeers::may_keep(const Peer& peer, const std::string& pattern) {
+    return peer.info.holdings.keeps.may_match({&pattern, 1}) && may_have(peer, pattern);
 }
 
 bool GroupPeers::any_may_keep(const std::string& pattern) {
@@ -75,7 +83,7 @@ bool GroupPeers::any_may_keep(const std::string& pattern) {
 
 void GroupPeers::ask(const std::string& name, const std::string& pattern) {
     for (auto& [id, peer] : peers_) {
-        if (!may_keep(peer, pattern)) continue;
+        if (!may_have(peer, pattern)) continue;
         peer.questions[{pattern, name}] = {{name, pattern}};
         if (!peer.link) peer.due_at = {}, peer.backoff = {};
         is_dirty_ = true;
@@ -93,6 +101,12 @@ bool GroupPeers::is_asking(const wire::GroupId& group) const {
 
 bool GroupPeers::is_sending() const {
     return std::ranges::any_of(peers_, [](const auto& entry) { return entry.second.link.has_value(); });
+}
+
+void GroupPeers::drain() {
+    is_draining_ = is_dirty_ = true;
+    for (auto& [id, peer] : peers_)
+        if (!peer.link) peer.due_at = {};
 }
 
 void GroupPeers::send(LinkId link, const wire::GroupUpdate& update) {
@@ -120,7 +134,7 @@ bool GroupPeers::on_part(Inflow& inflow, const wire::GroupStatePart& part) {
     if (!update) return false;
     Peer& peer = peers_.at(inflow.peer);
     if (update->is_answer) peer.questions.erase(update->record.id());
-    if (may_keep(peer, update->record.cursor.pattern)) listener_.on_update(inflow.peer, *update);
+    if (may_have(peer, update->record.cursor.pattern)) listener_.on_update(inflow.peer, *update);
     return true;
 }
 

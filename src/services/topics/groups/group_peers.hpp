@@ -10,6 +10,7 @@
 //     need no connection.
 //  3. A keeper takes a record only from a member of its mesh that may keep the pattern, and only if it keeps that
 //     itself.
+//  4. A former keeper hands its records over like its events: it sends them and is asked for them, but gets none.
 
 #include <map>
 #include <set>
@@ -45,8 +46,8 @@ public:
     [[nodiscard]] bool any_may_keep(const std::string& pattern);
     // Whether changes are on their way to a keeper that is connected.
     [[nodiscard]] bool is_sending() const;
-    // Makes the links end as soon as all is sent.
-    void drain() { is_draining_ = is_dirty_ = true; }
+    // Sends what is left without waiting for a backoff, and makes the links end as soon as all is sent.
+    void drain();
 
     [[nodiscard]] bool has_work() const {
         return table_.is_loaded() && (is_dirty_ || seen_version_ != table_.version());
@@ -78,6 +79,7 @@ private:
 
     void on_ready(LinkId /*link*/) override { is_dirty_ = true; }
     void on_closed(LinkId link, const LinkEnd& end) override;
+    [[nodiscard]] bool may_have(const Peer& peer, const std::string& pattern);  // As may_keep(), or by rule 4.
     [[nodiscard]] bool may_keep(const Peer& peer, const std::string& pattern);
     // Returns false if the link is to be closed.
     [[nodiscard]] bool read(LinkId link, Inflow& inflow);

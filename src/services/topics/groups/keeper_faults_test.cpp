@@ -43,6 +43,68 @@ TEST_F(GroupsTest, HealthTellsOfADamagedFile) {
     EXPECT_NE(troubles_of(keeper).find("will begin anew"), std::string::npos);
 }
 
+TEST_F(GroupsTest, HealthTellsOfARefusedDeadLetterOnlyWhileItsGroupIsHeldUp) {
+    World::Node &keeper = start_keeper(), &publisher = start();
+    Worker& one = worker({.group = "g", .pattern = "acme/**", .attempts_max = 1});
+    one.work = [](const Worker::Job&) { return Worker::Result{.is_done = false}; };
+    const auto is_held_up = [&] { return troubles_of(keeper).find("holds up its topic") != std::string::npos; };
+    world_.run_for(2s);
+    for (const bool is_deleted : {false, true}) {
+        keeper.is_disk_full = true;
+        publish(publisher, {"first"}, "acme/a");
+        world_.run_for(5s);
+        publish(publisher, {"second"}, "acme/b");
+        EXPECT_TRUE(world_.run_until(is_held_up, 10s));
+        keeper.is_disk_full = is_deleted;
+        if (is_deleted) inquire(publisher, {wire::GroupAction::remove, "acme/**", "g"}, &keeper);
+        world_.run_for(10s);
+        EXPECT_FALSE(is_held_up());
+    }
+}
+
+TEST_F(GroupsTest, AFormerKeeperHandsTheProgressToOneThatIsNewOrWasAway) {
+    World::Node &first = start_keeper(), &publisher = start();
+    const Config keeping = first.config;
+    const auto stop_keeping = [&](World::Node& node) { node.config.keep = {}, restart(node); };
+    Worker& one = worker();
+    publish(publisher, {"a"});
+    world_.run_for(5s);
+    one.leave();
+    stop_keeping(first);
+    World::Node& second = start_keeper();
+    ASSERT_TRUE(world_.run_until([&] { return troubles_of(first).empty(); }, 1min));
+    retire(first);
+    one.join({"g", "acme/**"});
+    publish(publisher, {"b"});
+    world_.run_for(5s);
+    EXPECT_EQ(one.done, (Lines{"a", "b"}));
+
+    stop_keeping(second);
+    first.config = keeping;
+    world_.start(first);
+    publish(publisher, {"c"});
+    world_.run_for(1min);
+    EXPECT_EQ(one.done, (Lines{"a", "b", "c"}));
+}
+
+TEST_F(GroupsTest, AFormerKeeperDoesNotUndoARewindOrADeletion) {
+    World::Node &former = start_keeper(), &publisher = start();
+    Worker &rewound = worker(), &deleted = worker({"h", "acme/**"});
+    publish(publisher, {"a"});
+    world_.run_for(5s);
+    rewound.leave(), deleted.leave();
+    World::Node& keeper = start_keeper();
+    former.config.keep = {};
+    restart(former);
+    inquire(publisher, {wire::GroupAction::rewind, "acme/**", "g"}, &keeper);
+    inquire(publisher, {wire::GroupAction::remove, "acme/**", "h"}, &keeper);
+    restart(keeper), restart(former);
+    rewound.join({"g", "acme/**"}), deleted.join({"h", "acme/**"});
+    world_.run_for(1min);
+    for (const Worker* one : {&rewound, &deleted})
+        EXPECT_EQ(one->done, (Lines{"a", "a"}));
+}
+
 TEST_F(GroupsTest, AWipedKeeperTakesTheProgressFromTheOther) {
     start_keeper(), start_keeper();
     World::Node& publisher = start();
