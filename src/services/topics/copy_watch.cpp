@@ -144,8 +144,9 @@ void CopyWatch::add_retired(Issues& issues) const {
         if (holdings_.sole.may_contain(tenant) && wire::within_tenant(config_.keep, tenant).empty())
             issues["copies left of " + tenant] =
                 "tenant " + tenant +
-                ": no keeper has taken over all that this node kept; compare them in 'grapevine topics'. Run a keeper "
-                "with the same patterns and retention, or purge the tenant here";
+                ": no keeper has taken over all that this node kept, or none has said so since this node started; "
+                "compare them in 'grapevine topics'. Run a keeper with the same patterns and retention, or give "
+                "these events up by purging the tenant here";
 }
 
 // The incident names the cause, so it comes first.
