@@ -156,7 +156,7 @@ std::optional<std::string> Coordinator::why_not_to_create(const wire::GroupRecor
     const wire::GroupId id = record.id();
     for (const auto& [other, group] : table_.all())
         if (other.name == id.name && other.tenant() == id.tenant() && other != id && group.record.exists() &&
-            port_.may(client.peer, wire::TopicRight::subscribe, other.pattern))
+            !why_not_to_serve(other) && port_.may(client.peer, wire::TopicRight::subscribe, other.pattern))
             return "it exists with the pattern " + other.pattern + "; choose another name, or delete it";
     return std::nullopt;
 }
@@ -291,7 +291,8 @@ void Coordinator::on_update(const base::EndpointId& keeper, const wire::GroupUpd
     is_dirty_ = true;
     const wire::GroupRecord& theirs = update.record;
     const wire::GroupId id = theirs.id();
-    const bool is_kept = theirs.generation > 0 && wire::covers(parts_.config.keep, theirs.cursor.pattern);
+    const bool is_kept =
+        theirs.generation > 0 && (wire::covers(parts_.config.keep, id.pattern) || table_.find(id) != nullptr);
     // If one deletion displaced another, two full keepers could pass them back and forth.
     const bool has_room = theirs.is_deleted ? table_.find(id) != nullptr || table_.all().size() < wire::kGroupsMax
                                             : table_.has_room_for(id);

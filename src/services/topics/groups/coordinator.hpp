@@ -16,8 +16,8 @@
 //  5. To a node of a peered mesh, a group NAME is the group MESH--NAME. So it can neither take the events of this
 //     mesh's groups nor move them, and its mesh has few groups of its own. These read only from this mesh's holders,
 //     like that node's subscriptions, and not what this keeper may read elsewhere.
-//  6. A keeper makes no group whose name it knows with another pattern of the tenant, if the consumer may subscribe to
-//     that. If two such groups arise all the same, both stay.
+//  6. A keeper makes no group whose name it knows with another pattern of the tenant, if it may serve that and the
+//     consumer may subscribe to it. If two such groups arise all the same, both stay.
 //  7. A start by age means something only to the group's first subscription. The positions that this finds are saved
 //     before a consumer is told that it has caught up, and before a rewind is confirmed unless that takes
 //     kSilenceMax. A later subscription reads the other logs from their oldest events, and says so.

@@ -73,12 +73,10 @@ bool GroupPeers::may_have(const Peer& peer, const std::string& pattern) {
            port_.cover(peer.info.id, wire::TopicRight::keep, pattern) == Cover::all;
 }
 
-bool GroupPeers::may_keep(const Peer& peer, const std::string& pattern) {
-    return peer.info.holdings.keeps.may_match({&pattern, 1}) && may_have(peer, pattern);
-}
-
 bool GroupPeers::any_may_keep(const std::string& pattern) {
-    return std::ranges::any_of(peers_, [&](const auto& entry) { return may_keep(entry.second, pattern); });
+    return std::ranges::any_of(peers_, [&](const auto& entry) {
+        return entry.second.info.holdings.keeps.may_match({&pattern, 1}) && may_have(entry.second, pattern);
+    });
 }
 
 void GroupPeers::ask(const std::string& name, const std::string& pattern) {
@@ -121,7 +119,7 @@ void GroupPeers::send(LinkId link, const wire::GroupUpdate& update) {
 void GroupPeers::answer(LinkId link, const base::EndpointId& peer, const wire::AskGroup& asked) {
     const wire::GroupId id{asked.pattern, asked.name};
     const StoredGroup* group = table_.find(id);
-    const bool may_know = group != nullptr && may_keep(peers_.at(peer), id.pattern);
+    const bool may_know = group != nullptr && may_have(peers_.at(peer), id.pattern);
     if (may_know) listener_.on_asked(peer, id);
     send(link, may_know ? wire::GroupUpdate{group->record, group->role, true, true}
                         : wire::GroupUpdate{{asked.name, {asked.pattern}}, wire::GroupRole::none, true, true});
@@ -177,7 +175,7 @@ void GroupPeers::tend(Peer& peer) {
     std::vector<std::pair<const wire::GroupId*, const StoredGroup*>> unsent;
     for (const auto& [id, group] : table_.all())
         if (group.version > std::max(version_in(peer.sent, id), version_in(peer.confirmed, id)) &&
-            may_keep(peer, group.record.cursor.pattern))
+            may_have(peer, group.record.cursor.pattern))
             unsent.emplace_back(&id, &group);
     if (!peer.link) {
         if ((unsent.empty() && peer.questions.empty()) || !has_come(peer.due_at)) return;

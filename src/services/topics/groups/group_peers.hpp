@@ -9,8 +9,8 @@
 //  2. A link is closed after kParkAfter without a change. Only that orderly end confirms what was sent, so idle groups
 //     need no connection.
 //  3. A keeper takes a record only from a member of its mesh that may keep the pattern, and only if it keeps that
-//     itself.
-//  4. A former keeper hands its records over like its events: it sends them and is asked for them, but gets none.
+//     itself or has the group already.
+//  4. A former keeper counts as one here. So it hands its records over like its events, and they do not go stale.
 
 #include <map>
 #include <set>
@@ -79,8 +79,7 @@ private:
 
     void on_ready(LinkId /*link*/) override { is_dirty_ = true; }
     void on_closed(LinkId link, const LinkEnd& end) override;
-    [[nodiscard]] bool may_have(const Peer& peer, const std::string& pattern);  // As may_keep(), or by rule 4.
-    [[nodiscard]] bool may_keep(const Peer& peer, const std::string& pattern);
+    [[nodiscard]] bool may_have(const Peer& peer, const std::string& pattern);
     // Returns false if the link is to be closed.
     [[nodiscard]] bool read(LinkId link, Inflow& inflow);
     [[nodiscard]] bool on_part(Inflow& inflow, const wire::GroupStatePart& part);

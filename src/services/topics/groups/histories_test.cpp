@@ -17,9 +17,14 @@ using namespace std::chrono_literals;
 class GroupHistory {
 public:
     using Lie = std::function<void(wire::LogFrame&)>;
-    // `lie` plants a fault in what the keepers send. Half of the seeds have no other faults.
+    // `lie` plants a fault in what the keepers send. Half of the seeds have no other faults. In half of the others, all
+    // keepers but the first drop their patterns and take them up again.
     explicit GroupHistory(std::uint64_t seed, const Lie& lie = {})
-        : world_(seed), rng_(world_.rng), has_faults_(seed % 2 == 0), keepers_(1 + rng_.index(3)) {
+        : world_(seed),
+          rng_(world_.rng),
+          has_faults_(seed % 2 == 0),
+          changes_keepers_(seed % 4 == 0),
+          keepers_(1 + rng_.index(3)) {
         world_.latency = rng_.between(1ms, rng_.chance(0.3) ? 200ms : 10ms);
         world_.disk_time = rng_.chance(0.3) ? 300ms : 3ms;
         world_.window = rng_.chance(0.3) ? 2048 : 65536;
@@ -114,6 +119,8 @@ private:
         if (roll < 50) return publish(node);
         if (roll < 70)
             return !worker.is_member() ? join(worker) : has_faults_ || running_ == 0 ? worker.leave() : void();
+        if (roll < 76 && changes_keepers_ && node.index > 0 && node.index < keepers_)
+            node.config.keep = node.config.keep.empty() ? wire::Patterns{"a/**"} : wire::Patterns();
         if (roll < 78) return world_.crash(node);
         if (roll < 81) return void(world_.leave(node));
         if (roll < 92) {
@@ -167,7 +174,7 @@ private:
 
     World world_;
     base::Rng& rng_;
-    bool has_faults_;
+    bool has_faults_, changes_keepers_;
     std::size_t keepers_, running_ = 0;
     std::deque<Worker> workers_;
     std::vector<Published> events_;

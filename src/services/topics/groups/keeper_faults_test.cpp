@@ -62,49 +62,6 @@ TEST_F(GroupsTest, HealthTellsOfARefusedDeadLetterOnlyWhileItsGroupIsHeldUp) {
     }
 }
 
-TEST_F(GroupsTest, AFormerKeeperHandsTheProgressToOneThatIsNewOrWasAway) {
-    World::Node &first = start_keeper(), &publisher = start();
-    const Config keeping = first.config;
-    const auto stop_keeping = [&](World::Node& node) { node.config.keep = {}, restart(node); };
-    Worker& one = worker();
-    publish(publisher, {"a"});
-    world_.run_for(5s);
-    one.leave();
-    stop_keeping(first);
-    World::Node& second = start_keeper();
-    ASSERT_TRUE(world_.run_until([&] { return troubles_of(first).empty(); }, 1min));
-    retire(first);
-    one.join({"g", "acme/**"});
-    publish(publisher, {"b"});
-    world_.run_for(5s);
-    EXPECT_EQ(one.done, (Lines{"a", "b"}));
-
-    stop_keeping(second);
-    first.config = keeping;
-    world_.start(first);
-    publish(publisher, {"c"});
-    world_.run_for(1min);
-    EXPECT_EQ(one.done, (Lines{"a", "b", "c"}));
-}
-
-TEST_F(GroupsTest, AFormerKeeperDoesNotUndoARewindOrADeletion) {
-    World::Node &former = start_keeper(), &publisher = start();
-    Worker &rewound = worker(), &deleted = worker({"h", "acme/**"});
-    publish(publisher, {"a"});
-    world_.run_for(5s);
-    rewound.leave(), deleted.leave();
-    World::Node& keeper = start_keeper();
-    former.config.keep = {};
-    restart(former);
-    inquire(publisher, {wire::GroupAction::rewind, "acme/**", "g"}, &keeper);
-    inquire(publisher, {wire::GroupAction::remove, "acme/**", "h"}, &keeper);
-    restart(keeper), restart(former);
-    rewound.join({"g", "acme/**"}), deleted.join({"h", "acme/**"});
-    world_.run_for(1min);
-    for (const Worker* one : {&rewound, &deleted})
-        EXPECT_EQ(one->done, (Lines{"a", "a"}));
-}
-
 TEST_F(GroupsTest, AWipedKeeperTakesTheProgressFromTheOther) {
     start_keeper(), start_keeper();
     World::Node& publisher = start();
