@@ -250,7 +250,8 @@ void Consumer::note_creation(std::uint64_t created_ms) {
     if (!was_member()) first_created_ms_ = created_ms;
     if (std::exchange(last_created_ms_, created_ms) != created_ms && created_ms != first_created_ms_)
         warn("keeper " + link_->keeper.short_hex() +
-             " does not have its progress, so it begins anew, and may miss events");
+             " has other progress than before: the group begins anew, or an earlier one is back. Events may be "
+             "repeated or missed");
 }
 
 void Consumer::on_answer(const wire::GroupAnswer& answer) {
