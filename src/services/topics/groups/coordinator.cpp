@@ -151,8 +151,8 @@ void Coordinator::admit(LinkId link, Session& session) {
 }
 
 std::optional<std::string> Coordinator::why_not_to_create(const wire::GroupRecord& record, const Client& client) const {
-    if (record.is_deleted && std::get<wire::JoinGroup>(client.first).created_ms == record.created_ms)
-        return "it was deleted";
+    const std::uint64_t joined = std::get<wire::JoinGroup>(client.first).created_ms;
+    if (joined != 0 && wire::deletes(record, joined)) return "it was deleted";
     const wire::GroupId id = record.id();
     for (const auto& [other, group] : table_.all())
         if (other.name == id.name && other.tenant() == id.tenant() && other != id && group.record.exists() &&

@@ -79,11 +79,17 @@ void Coordinator::list(LinkId link) {
 void Coordinator::manage(LinkId link, Client& client, const wire::ManageGroups& request) {
     if (request.action == wire::GroupAction::list) return begin_listing(link, client);
     const wire::GroupId id{request.pattern, request.name};
-    if (auto refused = refusal(client, id)) return finish(link, std::move(*refused));
+    const bool is_deleted = request.action == wire::GroupAction::remove;
+    auto refused = refusal(client, id);
+    // A deletion needs no service, and the other keepers take it from one that may keep the pattern.
+    if (refused && refused->verdict == wire::GroupVerdict::not_kept && is_deleted && !is_draining_) {
+        refused->text = "to delete a group, its ticket must grant --keep for the pattern (grapevine set)";
+        if (port_.may(parts_.reading.self, wire::TopicRight::keep, id.pattern)) refused.reset();
+    }
+    if (refused) return finish(link, std::move(*refused));
     StoredGroup* group = table_.find(id);
     if (group == nullptr || !group->record.exists() || !client.may_use(id.name))
         return finish(link, {wire::GroupVerdict::invalid, "this keeper has no such group"});
-    const bool is_deleted = request.action == wire::GroupAction::remove;
     end_session(id, is_deleted ? wire::GroupAnswer{wire::GroupVerdict::invalid, "it was deleted"}
                                : wire::GroupAnswer{wire::GroupVerdict::failed, "it was rewound"});
     const std::uint64_t generation = wire::generation_of_change(group->record.generation, port_.unix_ms());

@@ -57,7 +57,7 @@ TEST_P(FormerKeeper, PassesOnWhatItsSuccessorHasChanged) {
 
 INSTANTIATE_TEST_SUITE_P(, FormerKeeper, testing::Values(wire::Patterns(), wire::Patterns{"acme/other"}));
 
-TEST_F(GroupsTest, OneThatItsKeeperCanNoLongerServeDoesNotTakeUpItsName) {
+TEST_F(GroupsTest, OneThatItsKeeperCanNoLongerServeFreesItsNameAndCanBeDeleted) {
     World::Node &keeper = start_keeper(), &publisher = start();
     Worker& one = worker();
     world_.run_for(5s);
@@ -68,6 +68,29 @@ TEST_F(GroupsTest, OneThatItsKeeperCanNoLongerServeDoesNotTakeUpItsName) {
     publish(publisher, {"a"}, "acme/a");
     world_.run_for(5s);
     EXPECT_EQ(one.done, Lines{"a"}) << one.fatal;
+    const GroupReport report = inquire(publisher, {wire::GroupAction::remove, "acme/**", "g"}, &keeper);
+    EXPECT_EQ(report.answers.at(keeper.key.id()).verdict, wire::GroupVerdict::accepted);
+}
+
+TEST_F(GroupsTest, AMemberEndsWithItsGroupAlsoIfThatWasMergedWithAnEarlierOne) {
+    World::Node &former = start_keeper(), &publisher = start();
+    publish(publisher, {"a"});
+    Worker& one = worker();
+    world_.run_for(5s);
+    one.leave();
+    retire(former);
+    World::Node& keeper = start_keeper();
+    one.join({"g", "acme/**"});
+    world_.run_for(1min);
+    former.config.keep = {};
+    world_.start(former);
+    world_.run_for(10s);
+    world_.set_cut(one.node().index, keeper.index, true);
+    world_.run_for(1min);
+    inquire(publisher, {wire::GroupAction::remove, "acme/**", "g"}, &keeper);
+    world_.set_cut(one.node().index, keeper.index, false);
+    world_.run_for(1min);
+    EXPECT_EQ(one.fatal, "group g: it was deleted");
 }
 
 }  // namespace

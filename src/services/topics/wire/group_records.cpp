@@ -71,10 +71,14 @@ void unite(LogCursor& log, const LogCursor& other) {
     log.listed = std::max(log.listed, other.listed);
 }
 
+bool deletes(const GroupRecord& record, std::uint64_t created_ms) {
+    return record.is_deleted && (created_ms == record.created_ms || created_ms <= record.generation % kEraMs);
+}
+
 Merged merge(GroupRecord& record, const GroupRecord& other) {
     if (other.generation < record.generation) return Merged::outdated;
     if (other.generation > record.generation && other.is_deleted && record.exists() &&
-        record.created_ms != other.created_ms && record.created_ms > other.generation % kEraMs) {
+        !deletes(other, record.created_ms)) {
         record.generation = std::min(other.generation + 1, kGenerationMax);
         return Merged::resolved;
     }

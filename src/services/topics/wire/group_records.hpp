@@ -66,6 +66,8 @@ struct GroupUpdate {
 
 // The generation that a rewind or a deletion at this time gives a group that has `generation`.
 [[nodiscard]] std::uint64_t generation_of_change(std::uint64_t generation, std::uint64_t unix_ms);
+// Whether the record is a deletion that applies to the group of its name that was created at this time.
+[[nodiscard]] bool deletes(const GroupRecord& record, std::uint64_t created_ms);
 // Adds the progress of `other` to `log`.
 void unite(LogCursor& log, const LogCursor& other);
 enum class Merged : std::uint8_t {
