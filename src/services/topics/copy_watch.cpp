@@ -14,7 +14,7 @@ CopyWatch::CopyWatch(const Parts& parts, AwayKeepers away)
       store_(parts.store),
       state_(parts.state),
       publisher_(parts.publisher),
-      holdings_(parts.holdings),
+      sole_(parts.sole),
       away_(std::move(away)) {}
 
 void CopyWatch::look_soon() {
@@ -110,7 +110,7 @@ bool CopyWatch::add_away_keepers(Issues& issues) {
         if (port_.now() - since >= kCopyPatience)
             issues["keeper " + keeper.hex()] =
                 "keeper " + keeper.short_hex() +
-                (state_.keepers().at(keeper).keeps.empty() ? " is away, and has not handed over its events"
+                (state_.keepers().at(keeper).keeps.empty() ? " is away, and has not handed over all that it kept"
                                                            : " is away, so new events have one copy less") +
                 ". If it is gone for good, "
                 "remove it, or run 'grapevine purge --keeper " +
@@ -136,17 +136,21 @@ bool CopyWatch::add_holes(Issues& issues) {
 }
 
 void CopyWatch::add_retired(Issues& issues) const {
-    if (holdings_.sole.empty()) return;
-    std::set<std::string> tenants;
-    for (const auto& [id, log] : store_.logs())
-        if (!log.inventory.events.empty() || log.retained_bytes() > 0) tenants.insert(id.tenant);
-    for (const std::string& tenant : tenants)
-        if (holdings_.sole.may_contain(tenant) && wire::within_tenant(config_.keep, tenant).empty())
+    for (const std::string& tenant : sole_.tenants)
+        if (wire::within_tenant(config_.keep, tenant).empty())
             issues["copies left of " + tenant] =
                 "tenant " + tenant +
                 ": no keeper has taken over all that this node kept, or none has said so since this node started; "
                 "compare them in 'grapevine topics'. Run a keeper with the same patterns and retention, or give "
                 "these events up by purging the tenant here";
+    if (sole_.groups.empty()) return;
+    const wire::GroupId& first = sole_.groups.front();
+    const std::size_t others = sole_.groups.size() - 1;
+    issues["groups left"] =
+        "group " + first.name + " of " + base::printable(first.pattern) +
+        (others > 0 ? ", and " + std::to_string(others) + " more" : "") +
+        ": no keeper has taken over the progress, or none has said so since this node started. Run a keeper of that "
+        "pattern, while this node still has its grant to keep it, or give the progress up by purging the tenant here";
 }
 
 // The incident names the cause, so it comes first.

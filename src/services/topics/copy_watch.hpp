@@ -7,7 +7,7 @@
 //  2. on a keeper, when another keeper of its tenants has been absent for as long, or when it has lost events or has a
 //     hole. If no node has those events, the issue is cleared after kIncidentShownFor; the metric stays;
 //  3. for an incident, such as a damaged file, for kIncidentShownFor;
-//  4. on a node with copies of a tenant that it no longer keeps, until a keeper has taken them over;
+//  4. on a node with copies or groups of a tenant that it no longer keeps, until a keeper has taken them over;
 //  5. on a keeper, for as long as all readers of last events are told of a loss (store.hpp, rule 11).
 //
 // The checks run every kCopiesLookedAt, and only while one of these conditions may hold.
@@ -18,8 +18,10 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <vector>
 
 #include "services/topics/publisher.hpp"
+#include "services/topics/wire/group_records.hpp"
 
 namespace grapevine::services::topics {
 
@@ -27,6 +29,12 @@ namespace grapevine::services::topics {
 inline constexpr base::Duration kCopyPatience = std::chrono::minutes(1);
 inline constexpr base::Duration kIncidentShownFor = std::chrono::minutes(10);
 inline constexpr base::Duration kCopiesLookedAt = std::chrono::seconds(5);
+
+// What a former keeper has, and no keeper is known to have taken over.
+struct SoleCopies {
+    std::set<std::string> tenants;  // Of events.
+    std::vector<wire::GroupId> groups;
+};
 
 class CopyWatch {
 public:
@@ -37,7 +45,7 @@ public:
         Store& store;
         const StateFile& state;
         const Publisher& publisher;
-        const wire::Holdings& holdings;
+        const SoleCopies& sole;
     };
     CopyWatch(const Parts& parts, AwayKeepers away);
 
@@ -80,7 +88,7 @@ private:
     Store& store_;
     const StateFile& state_;
     const Publisher& publisher_;
-    const wire::Holdings& holdings_;
+    const SoleCopies& sole_;
     AwayKeepers away_;
     std::map<wire::LogId, Hole> holes_;
     std::set<wire::LogId> doubted_;                                 // Logs with a recent loss of retained events.

@@ -235,7 +235,7 @@ TEST_F(Retention, WhatIsPurgedIsNotCopiedAgain) {
     publish(publisher, {"other"}, "other/a");
     world_.run_for(1s);
     EXPECT_EQ(keeper.engine->purge({"nobody"}).error().code, base::ErrorCode::not_found);
-    EXPECT_EQ(keeper.engine->purge({"acme"}).value_or(0), 1U);
+    EXPECT_EQ(keeper.engine->purge({"acme"}).value().events, 1U);
     world_.run_for(1s);
     restart(keeper);
     publish(publisher, {"kept"}, "acme/a", 1);

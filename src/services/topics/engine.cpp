@@ -52,7 +52,7 @@ Engine::Engine(Config config, Port& port, const base::SecretKey& key, base::Rng&
           {config_, port, links_, store_, state_, publisher_, peer_gaps_, counters_}, self_,
           [this](DiskOp op) { return submit(std::move(op)); }, *this),
       keeper_({config_, port, store_, publisher_, holder_, peer_gaps_, counters_}, self_),
-      watch_({config_, port, store_, state_, publisher_, holdings_}, [this] { return away_keepers(config_.keep); }),
+      watch_({config_, port, store_, state_, publisher_, sole_}, [this] { return away_keepers(config_.keep); }),
       hand_over_({config_, port, state_, publisher_, holder_, counters_}),
       groups_(std::make_unique<Groups>(
           Coordinator::Parts{config_, parts(), store_, publisher_, searching_since_, keeping_}, holders_,
@@ -94,8 +94,11 @@ void Engine::on_disk(DiskResult result) {
     ops_.erase(result.number);
     if (const auto file = result.files.find(std::string(kGroupsFile)); file != result.files.end())
         groups_file_bytes_ = file->second;
-    if (GroupTable& groups = groups_->coordinator().table(); groups.on_disk(result)) {
+    GroupTable& groups = groups_->coordinator().table();
+    if (const bool groups_were_loaded = groups.is_loaded(); groups.on_disk(result)) {
         if (const auto damage = groups.take_damage()) on_incident({"damaged groups", *damage});
+        if (!groups_were_loaded) retire_left_over_groups();
+        if (!sole_.groups.empty()) is_sole_stale_ = true;
         return groups_->coordinator().reconsider();
     }
     if (!store_.on_disk(result) && !state_.on_disk(result) && !publisher_.on_disk(result)) holder_.on_disk(result);
@@ -127,50 +130,6 @@ void Engine::on_loaded() {
     introduce_holders(*keeping_);
     for (const auto& [id, leaf] : leaves_)
         keeping_->sources().set(leaf);
-}
-
-// Retires the patterns that an earlier run kept and this one does not. This node may have their only copies.
-void Engine::retire_unkept() {
-    std::map<std::string, std::uint64_t> oldest_ms;
-    for (const auto& [id, log] : store_.logs()) {
-        if (id.publisher == self_ && !state_.has_kept(id.tenant)) continue;
-        std::uint64_t& oldest = oldest_ms.try_emplace(id.tenant, log.oldest_copy_ms()).first->second;
-        oldest = std::min(oldest, log.oldest_copy_ms());
-    }
-    for (const wire::LogId& id : peer_gaps_.logs())
-        oldest_ms.try_emplace(id.tenant, 0);
-    store_.review_retained(state_.keep() != config_.keep);
-    state_.set_keep(config_.keep, oldest_ms);
-    for (const std::string& pattern : state_.retired())
-        holdings_.retired.add(wire::tenant_of(pattern));
-}
-
-// Recomputes Holdings::sole. A tenant stays in it until another keeper has taken over each of its retired patterns, or
-// its copies have expired.
-void Engine::find_sole_copies() {
-    is_sole_stale_ = false;
-    if (holdings_.retired.empty()) return;
-    const auto has_successor = [&](std::string_view pattern) {
-        return std::ranges::any_of(successors_, [&](const auto& entry) {
-            return !state_.keepers().at(entry.first).is_remote && wire::covers(entry.second, pattern);
-        });
-    };
-    std::set<std::string_view> tenants;
-    for (const auto& [id, log] : store_.logs())
-        if ((!log.inventory.events.empty() || log.retained_bytes() > 0) &&
-            log.inventory.oldest_ms <= state_.retired_ms())
-            tenants.insert(id.tenant);
-    holdings_.sole = {};
-    for (const std::string_view tenant : tenants)
-        if (!std::ranges::all_of(wire::within_tenant(state_.retired(), tenant), has_successor))
-            holdings_.sole.add(tenant);
-    watch_.look_now();
-}
-
-void Engine::on_taken_over(const base::EndpointId& keeper, const wire::Patterns& patterns) {
-    if (!state_.keepers().contains(keeper)) return;
-    successors_[keeper] = patterns;
-    is_sole_stale_ = true;
 }
 
 void Engine::set_publish_grants(wire::Patterns patterns) {
@@ -276,7 +235,7 @@ void Engine::forget_expired_logs() {
     expired_logs_max_ = std::max(kDormantLogsMax, store_.expired_logs()) + kDormantLogsMax / 16;
 }
 
-base::Result<std::uint64_t> Engine::purge(const Purge& what) {
+base::Result<Purged> Engine::purge(const Purge& what) {
     if (!store_.loaded()) return tl::unexpected(store_.loaded().error());
     publisher_.run();
     const auto matches = [&](const wire::LogId& id) {
@@ -286,20 +245,21 @@ base::Result<std::uint64_t> Engine::purge(const Purge& what) {
     std::vector<wire::LogId> logs;
     for (const auto& [id, log] : store_.logs())
         if (matches(id)) logs.push_back(id);
-    if (!peer_gaps_.purge(matches) && logs.empty())
+    Purged purged;
+    if (!what.publisher) purged.groups = purge_left_over_groups(what.tenant);
+    if (!peer_gaps_.purge(matches) && logs.empty() && purged.groups == 0)
         return base::fail(base::ErrorCode::not_found,
                           "this node has no log" + (what.tenant.empty() ? "" : " of tenant '" + what.tenant + "'") +
                               (what.publisher ? " by publisher " + what.publisher->short_hex() : ""));
-    std::uint64_t events = 0;
     for (const wire::LogId& id : logs) {
         Log& log = *store_.find(id);
-        events += log.events_from({});
+        purged.events += log.events_from({});
         log.purge_until = log.end;
-        events += store_.purge_retained(log);
+        purged.events += store_.purge_retained(log);
         store_.purge(log);
         groups_->coordinator().on_purged(id);
     }
-    return events;
+    return purged;
 }
 
 void Engine::set_keeper(const base::EndpointId& id, const wire::KnownKeeper& keeper) {
@@ -439,6 +399,8 @@ void Engine::run() {
             if (subscription.has_work()) subscription.run();
         });
     groups_->run();
+    for (const auto& [keeper, group] : groups_->coordinator().peers().take_overs())
+        on_group_taken_over(keeper, group);
     forget_expired_logs();
     holder_.run();
     if (is_sole_stale_) find_sole_copies();

@@ -8,6 +8,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string_view>
 #include <vector>
 
@@ -40,6 +41,11 @@ struct SubscriptionStatus {
 struct Purge {
     std::string tenant{};
     std::optional<base::EndpointId> publisher{};
+};
+
+struct Purged {
+    std::uint64_t events = 0;
+    std::uint64_t groups = 0;  // Only those of a tenant that this node no longer keeps are purged.
 };
 
 class Engine final : private Store::Listener, private Holder::Listener {
@@ -99,8 +105,8 @@ public:
     void set_publish_grants(wire::Patterns patterns);
     // Forgets a keeper that is not expected to return. Returns false if it was not a known keeper.
     bool forget_keeper(const base::EndpointId& id);
-    // Returns how many events it has deleted. Errors: not_found, busy (the logs are being opened).
-    base::Result<std::uint64_t> purge(const Purge& what);
+    // Errors: not_found, busy (the logs are being opened).
+    base::Result<Purged> purge(const Purge& what);
     [[nodiscard]] wire::Shortfall shortfall() const { return watch_.shortfall(); }
     [[nodiscard]] const StateFile& state() const { return state_; }
 
@@ -121,6 +127,11 @@ private:
         Subscriber(const Subscription::Parts& parts, SubscriptionId id, wire::ReaderRole role, wire::Cursor cursor);
         Inbox inbox;
         Subscription subscription;
+    };
+
+    struct Successor {  // A known keeper, and what it has taken over.
+        wire::Patterns patterns;
+        std::set<wire::GroupId> groups;
     };
 
     std::uint64_t submit(DiskOp op);
@@ -144,7 +155,11 @@ private:
     void run_memory_ops();
     void on_loaded();
     void retire_unkept();
+    void retire_left_over_groups();
+    [[nodiscard]] std::set<std::string> tenants_with_retired_events() const;
     void find_sole_copies();
+    void on_group_taken_over(const base::EndpointId& keeper, const wire::GroupId& group);
+    std::uint64_t purge_left_over_groups(const std::string& tenant);
     void check_publish_grants();
     void update_holdings();
     void introduce_holders(Subscription& subscription);
@@ -180,7 +195,8 @@ private:
     std::size_t expired_logs_max_ = kDormantLogsMax;  // Threshold for forgetting expired logs.
     wire::Holdings holdings_;
     wire::Patterns publish_grants_{"**"};
-    std::map<base::EndpointId, wire::Patterns> successors_;  // Known keepers that have taken over retired copies.
+    std::map<base::EndpointId, Successor> successors_;
+    SoleCopies sole_;
     bool is_sole_stale_ = false;
     std::map<base::EndpointId, HolderInfo> holders_;  // Bounded by the size of the directories.
     std::map<base::EndpointId, HolderInfo> leaves_;

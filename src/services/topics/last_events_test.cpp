@@ -352,7 +352,7 @@ TEST_F(LastEvents, StayPurgedWhileAnotherKeeperHasThem) {
     publish_settings();
     world_.run_for(2h);
     for (World::Node* node : {&hub, &other}) {
-        EXPECT_EQ(node->engine->purge({"acme"}).value_or(0), 2U);
+        EXPECT_EQ(node->engine->purge({"acme"}).value().events, 2U);
         world_.settle(*node);
         world_.run_for(2s);
         restart(*node);

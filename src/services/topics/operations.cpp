@@ -69,9 +69,9 @@ CallResult purge(const Call& call) {
         if (!publisher) return tl::unexpected(publisher.error());
         what.publisher = *publisher;
     }
-    const auto events = service.purge(what, call.now());
-    if (!events) return tl::unexpected(events.error());
-    return boost::json::object{{"node", node.own_name()}, {"events", *events}};
+    const auto purged = service.purge(what, call.now());
+    if (!purged) return tl::unexpected(purged.error());
+    return boost::json::object{{"node", node.own_name()}, {"events", purged->events}, {"groups", purged->groups}};
 }
 
 void list_topics(const Call& call, const Reply& reply) {
@@ -158,7 +158,7 @@ std::vector<Operation> topics_operations() {
          {P::text("tenant", "delete the events of this tenant"),
           P::text("publisher", "delete the events of this node: a name, or six or more digits of an id"),
           P::text("keeper", "instead, stop waiting for this keeper")},
-         "node, events, keeper",
+         "node, events, groups, keeper",
          purge},
         {"pub",
          "publish the frames that follow on this connection",

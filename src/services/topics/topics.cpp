@@ -140,7 +140,7 @@ std::optional<topics::Item> Topics::next(topics::SubscriptionId id) {
     return item;
 }
 
-base::Result<std::uint64_t> Topics::purge(const topics::Purge& what, base::TimePoint now) {
+base::Result<topics::Purged> Topics::purge(const topics::Purge& what, base::TimePoint now) {
     const node::Kernel::Input input(context_.kernel, now);
     return engine_.purge(what);
 }

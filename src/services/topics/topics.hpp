@@ -42,7 +42,7 @@ public:
     base::Status inquire(topics::GroupQuery query, base::TimePoint now);
     void unsubscribe(topics::SubscriptionId id, base::TimePoint now);
     [[nodiscard]] std::optional<topics::Item> next(topics::SubscriptionId id);
-    base::Result<std::uint64_t> purge(const topics::Purge& what, base::TimePoint now);
+    base::Result<topics::Purged> purge(const topics::Purge& what, base::TimePoint now);
     bool forget_keeper(const base::EndpointId& id, base::TimePoint now);
     void skip_hand_over() { engine_.skip_hand_over(); }
     void survey(const TopicSurvey::Request& request, base::TimePoint now);

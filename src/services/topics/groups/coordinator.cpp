@@ -19,7 +19,7 @@ Coordinator::Coordinator(const Parts& parts, SubmitOp submit, std::function<void
       links_(parts.reading.links),
       introduce_(std::move(introduce)),
       table_(port_, std::move(submit)),
-      peers_(port_, links_, table_, *this) {}
+      peers_(port_, links_, table_, *this, parts.reading.self, parts.config.keep) {}
 
 void Coordinator::each_subscription(const std::function<void(Subscription&)>& visit) const {
     for (const auto& [id, session] : sessions_)
@@ -100,6 +100,7 @@ void Coordinator::check_rights_of(const base::EndpointId& peer) {
 }
 
 void Coordinator::check_own_rights() {
+    peers_.reconsider();
     for (auto next = sessions_.begin(); next != sessions_.end();) {
         auto& [id, session] = *next++;
         const auto why = why_not_to_serve(id);

@@ -1,5 +1,6 @@
 // Groups whose keeper has narrowed or dropped its patterns.
 
+#include "services/topics/groups/group_table.hpp"
 #include "services/topics/groups/groups_testing.hpp"
 
 namespace grapevine::services::topics {
@@ -28,6 +29,89 @@ TEST_F(GroupsTest, AFormerKeeperHandsTheProgressToOneThatIsNewOrWasAway) {
     publish(publisher, {"c"});
     world_.run_for(1min);
     EXPECT_EQ(one.done, (Lines{"a", "b", "c"}));
+}
+
+// A keeper that has stopped keeping, with a group and without events.
+class LeftOverGroup : public GroupsTest {
+protected:
+    void SetUp() override {
+        one_.join({"g", "acme/**", wire::ReadStart::ago(0)});
+        world_.run_for(5s);
+        one_.leave();
+        former_.config.keep = {};
+        restart(former_);
+    }
+    bool warns() const { return troubles_of(former_).starts_with("group g of acme/**: no keeper has taken over"); }
+
+    World::Node& former_ = start_keeper();
+    Worker& one_ = workers_.emplace_back(world_, start({}));
+};
+
+TEST_F(LeftOverGroup, IsHandedOverAndThenForgotten) {
+    EXPECT_TRUE(warns()) << troubles_of(former_);
+    EXPECT_FALSE(former_.engine->holdings().sole.empty());
+    publish(start(), {"a"});
+    World::Node& successor = start_keeper();
+    world_.run_for(2s);
+    EXPECT_EQ(troubles_of(former_), "");
+    restart(successor), restart(former_);
+    EXPECT_EQ(former_.engine->holdings(), wire::Holdings());
+    retire(former_);
+    one_.join({"g", "acme/**", wire::ReadStart::ago(0)});
+    world_.run_for(1min);
+    EXPECT_EQ(one_.done, Lines{"a"});
+    EXPECT_EQ(troubles_of(successor), "");
+}
+
+TEST_F(LeftOverGroup, IsNotTakenOverByAKeeperOfFewerTopicsOrWithAFullDisk) {
+    start_keeper("acme/a");
+    World::Node& full = world_.add({true, {"**"}});
+    full.is_disk_full = true;
+    world_.start(full);
+    world_.run_for(5min);
+    EXPECT_TRUE(warns()) << troubles_of(former_);
+    full.is_disk_full = false;
+    EXPECT_TRUE(world_.run_until([&] { return troubles_of(former_).empty(); }, 2min));
+}
+
+TEST_F(LeftOverGroup, IsNotTakenOverByAKeeperWithoutRoomForIt) {
+    retire(former_);
+    start_keeper();
+    for (const std::string& name : numbers(kGroupsOfTenantMax))
+        worker({"g" + name, "acme/**"});
+    world_.run_for(1min);
+    world_.start(former_);
+    world_.run_for(5min);
+    EXPECT_TRUE(warns()) << troubles_of(former_);
+}
+
+TEST_F(LeftOverGroup, IsGivenUpByAPurgeOfItsTenant) {
+    EXPECT_FALSE(former_.engine->purge({"other"}));
+    EXPECT_EQ(former_.engine->purge({"acme"}).value().groups, 1U);
+    world_.settle(former_);
+    world_.run_for(1s);
+    EXPECT_EQ(troubles_of(former_), "");
+    restart(former_);
+    EXPECT_EQ(former_.engine->holdings(), wire::Holdings());
+}
+
+TEST_F(GroupsTest, AFormerKeeperWhoseEventsHaveExpiredStillWaitsForASuccessor) {
+    World::Node &former = start_keeper(), &publisher = start();
+    Worker& one = worker();
+    publish(publisher, {"a"});
+    world_.run_for(5s);
+    one.leave();
+    former.config.keep = {};
+    former.config.retention_age = 10s;
+    restart(former);
+    world_.run_for(10min);
+    EXPECT_TRUE(troubles_of(former).starts_with("group g")) << troubles_of(former);
+    start_keeper();
+    ASSERT_TRUE(world_.run_until([&] { return troubles_of(former).empty(); }, 1min));
+    world_.crash(former);
+    one.join({"g", "acme/**"});
+    world_.run_for(1min);
+    EXPECT_EQ(one.done, Lines{"a"});
 }
 
 // The parameter is what the first keeper still keeps.

@@ -26,6 +26,11 @@ wire::TenantSet kept_now_or_before(const HolderInfo& holder) {
 
 }  // namespace
 
+bool is_left_over(const wire::GroupId& group, const wire::Patterns& keep) {
+    return std::ranges::none_of(
+        keep, [&](const std::string& kept) { return wire::overlaps(wire::tenant_of(kept), group.tenant()); });
+}
+
 void GroupPeers::set(const base::EndpointId& id, const HolderInfo* holder) {
     const bool is_keeper = holder != nullptr && !holder->is_remote && !kept_now_or_before(*holder).empty();
     const auto known = peers_.find(id);
@@ -116,13 +121,23 @@ void GroupPeers::send(LinkId link, const wire::GroupUpdate& update) {
     }
 }
 
-void GroupPeers::answer(LinkId link, const base::EndpointId& peer, const wire::AskGroup& asked) {
+void GroupPeers::on_question(LinkId link, Inflow& inflow, const wire::AskGroup& asked) {
     const wire::GroupId id{asked.pattern, asked.name};
     const StoredGroup* group = table_.find(id);
-    const bool may_know = group != nullptr && may_have(peers_.at(peer), id.pattern);
-    if (may_know) listener_.on_asked(peer, id);
-    send(link, may_know ? wire::GroupUpdate{group->record, group->role, true, true}
-                        : wire::GroupUpdate{{asked.name, {asked.pattern}}, wire::GroupRole::none, true, true});
+    const bool may_know = group != nullptr && may_have(peers_.at(inflow.peer), id.pattern);
+    if (!may_know || (asked.is_hand_over && !wire::covers(keep_, id.pattern))) return answer(link, id, nullptr);
+    if (asked.is_hand_over) {
+        inflow.taken.insert(id);
+        inflow.awaited_save = table_.save();
+        return;
+    }
+    listener_.on_asked(inflow.peer, id);
+    answer(link, id, group);
+}
+
+void GroupPeers::answer(LinkId link, const wire::GroupId& id, const StoredGroup* group) {
+    send(link, group != nullptr ? wire::GroupUpdate{group->record, group->role, true, true}
+                                : wire::GroupUpdate{{id.name, {id.pattern}}, wire::GroupRole::none, true, true});
 }
 
 bool GroupPeers::on_part(Inflow& inflow, const wire::GroupStatePart& part) {
@@ -131,8 +146,13 @@ bool GroupPeers::on_part(Inflow& inflow, const wire::GroupStatePart& part) {
     const auto update = wire::decode_group_update(std::exchange(inflow.update, {}));
     if (!update) return false;
     Peer& peer = peers_.at(inflow.peer);
-    if (update->is_answer) peer.questions.erase(update->record.id());
-    if (may_have(peer, update->record.cursor.pattern)) listener_.on_update(inflow.peer, *update);
+    const wire::GroupId id = update->record.id();
+    const bool was_asked = update->is_answer && peer.questions.erase(id) > 0;
+    if (!may_have(peer, id.pattern)) return true;
+    if (const StoredGroup* own = table_.find(id);
+        was_asked && peer.offered.contains(id) && own != nullptr && update->record.generation >= own->record.generation)
+        take_overs_.emplace_back(inflow.peer, id);
+    listener_.on_update(inflow.peer, *update);
     return true;
 }
 
@@ -147,7 +167,9 @@ bool GroupPeers::read(LinkId link, Inflow& inflow) {
         if (const auto* part = std::get_if<wire::GroupStatePart>(&**frame)) {
             if (!on_part(inflow, *part)) return false;
         } else if (asked != nullptr && !asked->name.empty()) {
-            answer(link, inflow.peer, *asked);
+            // Its grant may not have reached us yet. It tries again, which it would not after an answer.
+            if (asked->is_hand_over && !may_have(peers_.at(inflow.peer), asked->pattern)) return false;
+            on_question(link, inflow, *asked);
         } else if (!inflow.is_dialled && std::holds_alternative<wire::Park>(**frame)) {
             links_.send(link, wire::Parked{});
         } else {
@@ -158,6 +180,10 @@ bool GroupPeers::read(LinkId link, Inflow& inflow) {
             peer.backoff = {};
             return false;
         }
+    }
+    while (!inflow.taken.empty() && inflow.awaited_save <= table_.saves() && links_.has_room(link)) {
+        const wire::GroupId id = std::move(inflow.taken.extract(inflow.taken.begin()).value());
+        answer(link, id, table_.find(id));
     }
     return inflow.is_dialled || !has_come(inflow.close_at);
 }
@@ -173,10 +199,14 @@ void GroupPeers::tend(Peer& peer) {
     };
     std::erase_if(peer.confirmed, [&](const auto& entry) { return table_.find(entry.first) == nullptr; });
     std::vector<std::pair<const wire::GroupId*, const StoredGroup*>> unsent;
-    for (const auto& [id, group] : table_.all())
-        if (group.version > std::max(version_in(peer.sent, id), version_in(peer.confirmed, id)) &&
-            may_have(peer, group.record.cursor.pattern))
-            unsent.emplace_back(&id, &group);
+    for (const auto& [id, group] : table_.all()) {
+        if (group.version <= std::max(version_in(peer.sent, id), version_in(peer.confirmed, id)) ||
+            !may_have(peer, id.pattern) || !port_.may(self_, wire::TopicRight::keep, id.pattern))
+            continue;
+        unsent.emplace_back(&id, &group);
+        if (is_left_over(id, keep_) && peer.offered.insert(id).second)
+            peer.questions[id] = {{id.name, id.pattern, true}};
+    }
     if (!peer.link) {
         if ((unsent.empty() && peer.questions.empty()) || !has_come(peer.due_at)) return;
         peer.link = links_.dial(peer.info.id, {}, wire::LogFrameReader::Batches::refused, *this);
@@ -209,6 +239,7 @@ void GroupPeers::run() {
         if (auto& [link, inflow] = *next++; !read(link, inflow)) links_.close(link), on_closed(LinkId(link), {});
     is_dirty_ = false;
     seen_version_ = table_.version();
+    seen_saves_ = table_.saves();
     for (auto& [id, peer] : peers_)
         tend(peer);
 }

@@ -11,15 +11,21 @@
 //  3. A keeper takes a record only from a member of its mesh that may keep the pattern, and only if it keeps that
 //     itself or has the group already.
 //  4. A former keeper counts as one here. So it hands its records over like its events, and they do not go stale.
+//  5. A group is *left over* if this node keeps nothing of its tenant any more. Each keeper is asked once whether it
+//     has taken the group over, and says so when it has the record on disk.
 
 #include <map>
 #include <set>
+#include <utility>
+#include <vector>
 
 #include "services/topics/groups/group_table.hpp"
 #include "services/topics/groups/group_types.hpp"
 #include "services/topics/links.hpp"
 
 namespace grapevine::services::topics {
+
+[[nodiscard]] bool is_left_over(const wire::GroupId& group, const wire::Patterns& keep);
 
 class GroupPeers final : private LinkOwner {
 public:
@@ -33,8 +39,9 @@ public:
         ~Listener() = default;
     };
     // Arguments passed by reference must outlive this object.
-    GroupPeers(Port& port, Links& links, GroupTable& table, Listener& listener)
-        : port_(port), links_(links), table_(table), listener_(listener) {}
+    GroupPeers(Port& port, Links& links, GroupTable& table, Listener& listener, const base::EndpointId& self,
+               const wire::Patterns& keep)
+        : port_(port), links_(links), table_(table), listener_(listener), self_(self), keep_(keep) {}
 
     // `holder` is null if the node has gone.
     void set(const base::EndpointId& id, const HolderInfo* holder);
@@ -48,9 +55,13 @@ public:
     [[nodiscard]] bool is_sending() const;
     // Sends what is left without waiting for a backoff, and makes the links end as soon as all is sent.
     void drain();
+    void reconsider() { is_dirty_ = true; }
+    // Returns the keepers that have taken over a left-over group since the last call.
+    using TakeOvers = std::vector<std::pair<base::EndpointId, wire::GroupId>>;
+    [[nodiscard]] TakeOvers take_overs() { return std::exchange(take_overs_, {}); }
 
     [[nodiscard]] bool has_work() const {
-        return table_.is_loaded() && (is_dirty_ || seen_version_ != table_.version());
+        return table_.is_loaded() && (is_dirty_ || seen_version_ != table_.version() || seen_saves_ != table_.saves());
     }
     void run();
     void on_deadline();
@@ -65,6 +76,7 @@ private:
         HolderInfo info;
         std::map<wire::GroupId, std::uint64_t> confirmed{}, sent{};  // Versions; the latter of the present link.
         std::map<wire::GroupId, Question> questions{};
+        std::set<wire::GroupId> offered{};  // Left-over groups that it was asked to take over.
         std::optional<LinkId> link{};
         bool is_parking = false;
         base::TimePoint due_at{};  // Of the next dial, or of the link's end.
@@ -74,7 +86,9 @@ private:
         base::EndpointId peer;
         bool is_dialled = false;
         base::Bytes update{};
-        base::TimePoint close_at{};  // If the peer has dialled it.
+        base::TimePoint close_at{};       // If the peer has dialled it.
+        std::set<wire::GroupId> taken{};  // Hand-overs that are answered after `awaited_save`.
+        std::uint64_t awaited_save = 0;
     };
 
     void on_ready(LinkId /*link*/) override { is_dirty_ = true; }
@@ -83,7 +97,8 @@ private:
     // Returns false if the link is to be closed.
     [[nodiscard]] bool read(LinkId link, Inflow& inflow);
     [[nodiscard]] bool on_part(Inflow& inflow, const wire::GroupStatePart& part);
-    void answer(LinkId link, const base::EndpointId& peer, const wire::AskGroup& asked);
+    void on_question(LinkId link, Inflow& inflow, const wire::AskGroup& asked);
+    void answer(LinkId link, const wire::GroupId& id, const StoredGroup* group);
     void tend(Peer& peer);
     void send(LinkId link, const wire::GroupUpdate& update);
     bool has_come(base::TimePoint time);
@@ -92,9 +107,12 @@ private:
     Links& links_;
     GroupTable& table_;
     Listener& listener_;
+    base::EndpointId self_;
+    const wire::Patterns& keep_;
     std::map<base::EndpointId, Peer> peers_;  // Bounded by the directory.
     std::map<LinkId, Inflow> inflows_;        // Two for each peer.
-    std::uint64_t seen_version_ = 0;
+    TakeOvers take_overs_;
+    std::uint64_t seen_version_ = 0, seen_saves_ = 0;
     std::optional<base::TimePoint> deadline_;
     bool is_dirty_ = false, is_draining_ = false;
 };

@@ -62,6 +62,11 @@ StoredGroup* GroupTable::find_or_add(const wire::GroupId& id) {
     return &groups_.emplace(id, StoredGroup{{id.name, {id.pattern}}}).first->second;
 }
 
+void GroupTable::forget(const wire::GroupId& id) {
+    groups_.erase(id);
+    save();
+}
+
 void GroupTable::announce_whole(StoredGroup& group) {
     announce(group);
     group.whole_version = group.version;

@@ -45,6 +45,8 @@ public:
     // A new group has generation 0. When the table is full, the oldest deletion of the tenant with the most is
     // forgotten. Returns null if there is none.
     [[nodiscard]] StoredGroup* find_or_add(const wire::GroupId& id);
+    // No session may use the group.
+    void forget(const wire::GroupId& id);
     // announce() has the other keepers told of the group's role, and announce_whole() of all its record.
     void announce(StoredGroup& group) { group.version = ++version_; }
     void announce_whole(StoredGroup& group);

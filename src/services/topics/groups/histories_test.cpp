@@ -62,6 +62,9 @@ public:
             if (event.done > 0 && event.was_overtaken && !event.is_dead && !may_be_late(event))
                 find("is out of order", i);
         }
+        for (std::size_t i = 0; i < keepers_; ++i)
+            if (finding_.empty() && world_.node(i).troubles.contains("groups left"))
+                finding_ = "a former keeper has not handed over its group";
         for (const Worker& worker : workers_)
             if (finding_.empty() && !has_faults_) finding_ = worker.note;
         return finding_;

@@ -142,6 +142,8 @@ void fields_of_groups(auto& io, T& frame) {
     } else if constexpr (kIsFrame<T, GroupDescribed>) {
         io.flag(frame.is_deleted), io(frame.lag), io(frame.unacknowledged), io(frame.dead_letters);
         fields_of_list(io, frame.members, 0, kGroupMembersListedMax), io.flag(frame.is_served), io(frame.unreachable);
+    } else if constexpr (kIsFrame<T, AskGroup>) {
+        io.flag(frame.is_hand_over);
     } else if constexpr (kIsFrame<T, GroupStatePart>) {
         io.flag(frame.is_last), io.rest(frame.bytes);
     }

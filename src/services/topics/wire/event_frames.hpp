@@ -324,6 +324,8 @@ struct ShareGroups {
 // Asks for the whole record of a group.
 struct AskGroup {
     std::string name, pattern;
+    // The sender is a former keeper. It gets the record only if the receiver keeps the pattern, once that is on disk.
+    bool is_hand_over = false;
     friend bool operator==(const AskGroup&, const AskGroup&) = default;
 };
 // A part of a GroupUpdate (group_records.hpp).
