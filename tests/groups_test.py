@@ -148,6 +148,28 @@ def a_group_is_changed_at_a_keeper_that_may_serve_it(home):
         assert list(groups_at(hub)) == ["one"]
 
 
+def a_former_keeper_warns_until_its_groups_are_taken_over_or_purged(home):
+    """Neither tenant has had an event."""
+    with Hosts(home) as hosts:
+        hub = hosts.init("farm", "--no-keep")
+        old = hosts.join(hub, "keeper", "--keep", "**", grants=ENOUGH)
+        for tenant in "acme", "beta":
+            hub.say("sub", f"{tenant}/**", "--group", tenant, "--from", "now", "--until-caught-up")
+        old.program.end()
+        settings = old.data_dir / "settings.toml"
+        settings.write_text("".join(line for line in settings.read_text().splitlines(True) if not line.startswith("keep")))
+        old.start("node")
+        cli.wait_until(lambda: "group acme of acme/**, and 1 more" in old.issues().get("events_at_risk", ""), 30, "it names both")
+        hub.say("pub", "acme/jobs", "meanwhile", "--copies", "0")
+        hosts.join(hub, "keeper", "--keep", "acme/**", grants=ENOUGH)
+        cli.wait_until(lambda: "group beta of beta/**: " in old.issues().get("events_at_risk", ""), 30, "one is left")
+        assert "the progress of 1 groups" in old.say("purge", "beta")
+        cli.wait_until(lambda: "events_at_risk" not in old.issues(), 30, "none is left")
+        old.program.end()
+        hub.say("remove", old.name)
+        assert hub.say("sub", "acme/**", "--group", "acme", "--from", "now", "--count", "1") == "meanwhile"
+
+
 def eight_workers_lose_nothing_while_they_and_a_keeper_are_killed(home):
     """Each worker is a leaf of its own, and dies with it. Prints the duplicates, and the longest pause of a topic."""
     rng, topics, done = random.Random(1), 16, home / "done"
@@ -199,4 +221,5 @@ if __name__ == "__main__":
     sys.exit(cli.main([a_group_remembers_and_is_rewound_and_deleted, a_command_acknowledges_by_its_exit_code,
                        what_a_group_cannot_do_is_refused_in_words, only_a_keeper_that_may_publish_dead_letters_serves_a_group,
                        members_say_which_grant_their_keeper_has_lost_and_go_on_when_it_is_back, a_group_is_changed_at_a_keeper_that_may_serve_it,
+                       a_former_keeper_warns_until_its_groups_are_taken_over_or_purged,
                        eight_workers_lose_nothing_while_they_and_a_keeper_are_killed]))
