@@ -163,6 +163,7 @@ void Sources::retry_all() {
     for (auto& [id, source] : sources_) {
         source.retry_at = {};
         source.backoff = kRetryMin;
+        if (source.is_irrelevant) make_due(source);
     }
     is_dirty_ = true;
 }
@@ -248,6 +249,7 @@ void Sources::on_closed(Source& source, const LinkEnd& end) {
     if (!end.is_irrelevant || has_lost_grant) return fail(source, end.why);
     unlink(source);
     source.logs.clear();
+    source.is_irrelevant = true;
     on_list_end(source, {survey_});
 }
 
@@ -354,7 +356,7 @@ void Sources::dial(Source& source) {
     source.link = links_.dial(source.info.id, wanted, wire::LogFrameReader::Batches::allowed, owner_);
     by_link_[source.link] = source.info.id;
     source.state = Source::State::listing;
-    source.is_due = source.is_needed = false;
+    source.is_due = source.is_needed = source.is_irrelevant = false;
     source.opened_at = source.heard_at = port_.now();
     source.sent = survey_;
     links_.send(source.link, open);

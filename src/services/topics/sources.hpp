@@ -92,6 +92,7 @@ struct Source {
     bool is_needed = false;  // Dial it even if it would otherwise only be audited.
     bool is_audit = false;
     bool is_given_up = false;
+    bool is_irrelevant = false;  // As in LinkEnd. It counts as listed, and will not wake this node.
     std::uint64_t asked = 0, sent = 0, answered = 0;  // The last survey that was wanted, sent and answered.
     std::uint64_t excused = 0;                        // The last survey before the source timed out.
     std::optional<base::TimePoint> answer_by{}, forget_at{};
@@ -131,7 +132,7 @@ public:
     void set(const HolderInfo& holder);
     void remove(const base::EndpointId& id);
     void on_wake(const base::EndpointId& id);
-    // Ends the backoff of all sources.
+    // Ends the backoff of all sources, and tries those again that were irrelevant with this node's earlier rights.
     void retry_all();
 
     [[nodiscard]] Source* find(const base::EndpointId& id);

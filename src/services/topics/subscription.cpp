@@ -187,7 +187,9 @@ void Subscription::on_frame(Source& source, wire::LogFrame& frame) {
                    [&](wire::LogsRefused& refused) {
                        if (source.info.only_keeps && role_ != wire::ReaderRole::keeper)
                            return sources_.on_closed(source, {"", true});
-                       complain(source, base::printable(refused.text, 400));
+                       // A new ticket reaches the members by gossip, so a refusal may be out of date at once.
+                       const bool may_be_early = !source.info.is_remote && source.backoff < kRetryMax;
+                       complain(source, base::printable(refused.text, 400), may_be_early ? source.backoff : kShunFor);
                    },
                    [&](wire::LogDescribed& described) {
                        const auto log = source.logs.find(described.log);

@@ -436,8 +436,10 @@ std::size_t Subscription::unlisted(const std::string& pattern, const Subscriptio
         const Source& source = reader->sources_.all().at(id);
         return source.info.is_remote && source.is_listed;
     };
+    const bool lacks_grant = std::ranges::none_of(
+        patterns_, [&](const std::string& own) { return port_.may(self_, wire::TopicRight::keep, own).has_value(); });
     for (const auto& [id, source] : sources_.all())
-        if (!source.is_gone && (!source.is_listed || source.owes_answer()) &&
+        if (!source.is_gone && (!source.is_listed || source.owes_answer() || (source.is_irrelevant && lacks_grant)) &&
             source.info.holdings.all().may_match(patterns) && !is_read(id))
             ++count;
     return count;
