@@ -40,7 +40,7 @@ enum class JoinState : std::uint8_t {
     alone,
 };
 
-// Raises or clears the issue event_log or events_at_risk.
+// Raises or clears an issue of topics.
 void note_trouble(const services::topics::LogTrouble& trouble, telemetry::HealthBoard& board, base::TimePoint now);
 
 class MeshHealth {

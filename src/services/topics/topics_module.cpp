@@ -84,7 +84,8 @@ std::vector<Setting> topics_settings() {
 }  // namespace
 
 Module topics_module() {
-    return {"Events", topics_settings(), topics_operations(), {kMetrics, kDrops}, {kEventLog, kEventsAtRisk}};
+    return {
+        "Events", topics_settings(), topics_operations(), {kMetrics, kDrops}, {kEventLog, kEventsAtRisk, kGroupWaits}};
 }
 
 }  // namespace grapevine::services

@@ -8,6 +8,7 @@
 #include "base/encoding.hpp"
 #include "base/units.hpp"
 #include "kernel/wire/digest.hpp"
+#include "services/topics/copy_watch.hpp"
 #include "services/topics/groups/dispatcher.hpp"
 
 namespace grapevine::services::topics {
@@ -217,9 +218,24 @@ void Consumer::explain_wait(bool is_awaiting, bool has_unfit) {
     if (!is_awaiting && !was_member() && parts_.port.unreached(pattern).empty())
         return end(base::ErrorCode::not_found, {},
                    why + (has_unfit ? "" : "; a group needs one, such as a node with --keep"));
+    wait_reason_ = why;
     if (std::exchange(has_told_of_wait_, true)) return;
     tell(Complaint{{}, "group " + membership_.group + " waits: " + why});
     tell(CaughtUp{std::max<std::size_t>(1, awaited().size())});
+}
+
+void Consumer::report_wait() {
+    if (leave_by_ || is_over_ || (link_ && link_->is_joined))
+        waiting_since_.reset(), wait_reason_.clear();
+    else if (!waiting_since_)
+        waiting_since_ = parts_.port.now();
+    std::string text;
+    if (waiting_since_ && parts_.port.now() >= *waiting_since_ + kCopyPatience)
+        text = "group " + membership_.group + ": a member on this node has waited for over a minute: " +
+               (wait_reason_.empty() ? "no keeper has accepted it" : wait_reason_);
+    if (std::exchange(trouble_, text) == text) return;
+    parts_.port.report(
+        LogTrouble{"member " + std::to_string(id_.value) + " of " + membership_.group, text, kGroupWaits});
 }
 
 std::vector<Awaited> Consumer::awaited() const {
@@ -342,13 +358,16 @@ void Consumer::run() {
         if (const std::uint64_t lease = takeable_.front().lease; leases_.contains(lease))
             acknowledge(lease, wire::GroupOutcome::returned, {});
     if (link_ && link_->is_joined && !leave_by_) offer_slots();
+    report_wait();
     is_dirty_ = false;
 }
 
 std::optional<base::TimePoint> Consumer::next_deadline() const {
-    if (!link_) return leave_by_ || is_over_ ? std::nullopt : look_at_;
+    const auto report_at =
+        waiting_since_ && trouble_.empty() ? std::optional(*waiting_since_ + kCopyPatience) : std::nullopt;
+    if (!link_) return leave_by_ || is_over_ ? std::nullopt : base::earliest(look_at_, report_at);
     if (leave_by_) return leave_by_;
-    if (!link_->is_joined) return link_->answer_by;
+    if (!link_->is_joined) return base::earliest(report_at, link_->answer_by);
     return leases_.empty() ? std::nullopt : base::earliest(return_at(), sent_at_ + kSignOfLifeEvery);
 }
 

@@ -19,6 +19,8 @@
 //     that event's ack_wait, while other consumers may be idle.
 //  8. Events are not verified here, so the keeper must be allowed to keep the whole pattern. If it is of a peered mesh,
 //     that mesh must be allowed to publish all of it here. Both can change, so they are checked for each event.
+//  9. A member that has had no keeper for kCopyPatience raises a health issue. No keeper can, since it does not know
+//     whether another has accepted the member.
 
 #include <deque>
 #include <map>
@@ -93,6 +95,7 @@ private:
     void choose_keeper();
     // Tells the application why no keeper serves it. Ends a new member if none is to be expected.
     void explain_wait(bool is_awaiting, bool has_unfit);
+    void report_wait();
     void dial(const base::EndpointId& keeper);
     // Returns false if a keeper may not send this frame.
     [[nodiscard]] bool on_frame(wire::LogFrame& frame);
@@ -120,6 +123,8 @@ private:
     std::map<base::EndpointId, Rejection> rejections_;
     std::optional<base::TimePoint> look_at_, leave_by_;
     std::optional<base::TimePoint> seeking_since_;  // The first dial since it last joined.
+    std::optional<base::TimePoint> waiting_since_;
+    std::string wait_reason_, trouble_;
     base::Duration backoff_ = kRetryMin;
     std::map<std::uint64_t, Lease> leases_;
     std::deque<Takeable> takeable_;

@@ -403,5 +403,22 @@ TEST(GroupRecords, TwoBeginningsMergeToWhatBothHaveSettled) {
     EXPECT_EQ(wire::decode_group_file(wire::encode_group_file({&late})), std::vector{late});
 }
 
+TEST_F(GroupsTest, AMemberWithoutAKeeperShowsInHealthAfterAMinute) {
+    World::Node& keeper = start_keeper();
+    Worker &staying = worker(), &leaving = worker();
+    world_.run_for(5s);
+    world_.crash(keeper);
+    world_.run_for(50s);
+    EXPECT_EQ(troubles_of(staying.node()), "");
+    world_.run_for(30s);
+    for (Worker* one : {&staying, &leaving})
+        EXPECT_TRUE(troubles_of(one->node()).starts_with("group g: a member on this node has waited"));
+    leaving.leave();
+    EXPECT_EQ(troubles_of(leaving.node()), "");
+    world_.start(keeper);
+    world_.run_for(15s);
+    EXPECT_EQ(troubles_of(staying.node()), "");
+}
+
 }  // namespace
 }  // namespace grapevine::services::topics
