@@ -148,6 +148,17 @@ def a_group_is_changed_at_a_keeper_that_may_serve_it(home):
         assert list(groups_at(hub)) == ["one"]
 
 
+def a_keeper_copies_as_soon_as_it_gets_its_grant(home):
+    with Hosts(home) as hosts:
+        hub = hosts.init("farm", "--no-keep")
+        hub.say("pub", "acme/jobs", "early", "--copies", "0")
+        keeper = hosts.join(hub, "keeper", "--keep", "**", grants=("--keep", "acme/**"))
+        cli.wait_until(lambda: "event_log" in keeper.issues(), 30, "it lacks the grant")
+        keeper.run("groups")  # It returns when the keeper has found its mesh, and so has passed over the hub.
+        hub.say("set", keeper.name, *ENOUGH)
+        hub.say("pub", "acme/jobs", "late", "--copies", "1", "--timeout", f"{20 * cli.SLOW}s")
+
+
 def a_former_keeper_warns_until_its_groups_are_taken_over_or_purged(home):
     """Neither tenant has had an event."""
     with Hosts(home) as hosts:
@@ -163,7 +174,7 @@ def a_former_keeper_warns_until_its_groups_are_taken_over_or_purged(home):
         hub.say("pub", "acme/jobs", "meanwhile", "--copies", "0")
         hosts.join(hub, "keeper", "--keep", "acme/**", grants=ENOUGH)
         cli.wait_until(lambda: "group beta of beta/**: " in old.issues().get("events_at_risk", ""), 30, "one is left")
-        assert "the progress of 1 groups" in old.say("purge", "beta")
+        assert "its records of 1 groups" in old.say("purge", "beta")
         cli.wait_until(lambda: "events_at_risk" not in old.issues(), 30, "none is left")
         old.program.end()
         hub.say("remove", old.name)
@@ -221,5 +232,5 @@ if __name__ == "__main__":
     sys.exit(cli.main([a_group_remembers_and_is_rewound_and_deleted, a_command_acknowledges_by_its_exit_code,
                        what_a_group_cannot_do_is_refused_in_words, only_a_keeper_that_may_publish_dead_letters_serves_a_group,
                        members_say_which_grant_their_keeper_has_lost_and_go_on_when_it_is_back, a_group_is_changed_at_a_keeper_that_may_serve_it,
-                       a_former_keeper_warns_until_its_groups_are_taken_over_or_purged,
+                       a_keeper_copies_as_soon_as_it_gets_its_grant, a_former_keeper_warns_until_its_groups_are_taken_over_or_purged,
                        eight_workers_lose_nothing_while_they_and_a_keeper_are_killed]))

@@ -88,7 +88,8 @@ bool Workload::is_true(std::size_t node, const telemetry::HealthIssue& issue) {
         const auto names_keeper = [](const auto& other) { return other.subject.starts_with("keeper "); };
         if (std::ranges::any_of(world_.process(node).health.issues(), names_keeper)) return true;
     }
-    if (issue.subject.starts_with("copies left ") && !can_hand_over(node)) return true;
+    if ((issue.subject.starts_with("copies left ") || issue.subject == "groups left") && !can_hand_over(node))
+        return true;
     return members_[node].lies || (issue.subject.starts_with("copies ") && !has_other_keeper(node));
 }
 

@@ -16,7 +16,7 @@ std::string purged_text(const boost::json::object& answer) {
                "\n";
     const std::uint64_t groups = number_in(answer, "groups");
     return text_in(answer, "node") + " has deleted " + std::to_string(number_in(answer, "events")) + " events" +
-           (groups > 0 ? " and the progress of " + std::to_string(groups) + " groups" : "") +
+           (groups > 0 ? " and its records of " + std::to_string(groups) + " groups" : "") +
            "; copies on other nodes, if there are any, stay\n";
 }
 
@@ -38,7 +38,8 @@ Command purge_command() {
             .details =
                 "The running node deletes what it holds of them now, as if it had expired, and does not copy it "
                 "again. Later events are kept as usual. Other holders keep their copies, so run this on each of them. "
-                "A node that no longer keeps the tenant also deletes the progress of the groups that read it.",
+                "The node also forgets the tenant's groups whose pattern it no longer keeps. For a pattern that begins "
+                "with a wildcard, give that as TENANT; this deletes no events.",
             .codes = "0 deleted, 1 failed, 2 usage, 4 no such log or keeper, or no such node runs, 124 timed out",
             .flags = joined_flags({{"--publisher", cli::Arity::one, "NAME",
                                     "only the events of this node: its name, its host name, or the start of its id"},

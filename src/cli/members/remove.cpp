@@ -259,7 +259,8 @@ int run_remove(const cli::Parsed& parsed) {
                           "; if its host had one: grapevine invites --withdraw ID");
         if (flag_in(answer, "was_keeper"))
             cli::complain(
-                "it was a keeper: events of which it had the only copy cannot be read, unless it is invited again");
+                "it was a keeper: events and progress of groups of which it had the only copy are out of reach, "
+                "unless it is invited again");
         const std::string host = text_in(answer, "host");
         return "removed " + text_in(answer, "name") + (host.empty() ? "" : " (" + host + ")") + ", id " +
                text_in(answer, "id") + '\n';

@@ -136,21 +136,25 @@ bool CopyWatch::add_holes(Issues& issues) {
 }
 
 void CopyWatch::add_retired(Issues& issues) const {
-    for (const std::string& tenant : sole_.tenants)
-        if (wire::within_tenant(config_.keep, tenant).empty())
-            issues["copies left of " + tenant] =
-                "tenant " + tenant +
-                ": no keeper has taken over all that this node kept, or none has said so since this node started; "
-                "compare them in 'grapevine topics'. Run a keeper with the same patterns and retention, or give "
-                "these events up by purging the tenant here";
+    for (const std::string& tenant : sole_.tenants) {
+        if (!wire::within_tenant(config_.keep, tenant).empty()) continue;
+        std::string text = "tenant " + tenant +
+                           ": no keeper has taken over all that this node kept, or none has said so since this node "
+                           "started; compare them in 'grapevine topics'. Run a keeper with the same retention and";
+        for (const std::string& pattern : wire::within_tenant(state_.retired(), tenant))
+            text += " --keep '" + base::printable(pattern) + "'";
+        issues["copies left of " + tenant] = text + ", or give these events up by purging the tenant here";
+    }
     if (sole_.groups.empty()) return;
     const wire::GroupId& first = sole_.groups.front();
     const std::size_t others = sole_.groups.size() - 1;
     issues["groups left"] =
         "group " + first.name + " of " + base::printable(first.pattern) +
         (others > 0 ? ", and " + std::to_string(others) + " more" : "") +
-        ": no keeper has taken over the progress, or none has said so since this node started. Run a keeper of that "
-        "pattern, while this node still has its grant to keep it, or give the progress up by purging the tenant here";
+        ": no keeper has taken over its state, or none has said so since this node started. Make sure that this "
+        "node's ticket still grants --keep for that pattern, and then run a keeper of it. To give the group up, " +
+        (config_.keep.empty() ? "run \"grapevine purge '" + base::printable(first.tenant()) + "'\" here"
+                              : "delete it, or purge its tenant here");
 }
 
 // The incident names the cause, so it comes first.

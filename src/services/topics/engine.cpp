@@ -98,7 +98,7 @@ void Engine::on_disk(DiskResult result) {
     if (const bool groups_were_loaded = groups.is_loaded(); groups.on_disk(result)) {
         if (const auto damage = groups.take_damage()) on_incident({"damaged groups", *damage});
         if (!groups_were_loaded) retire_left_over_groups();
-        if (!sole_.groups.empty()) is_sole_stale_ = true;
+        if (!sole_.groups.empty()) is_sole_stale_ = true;  // One may have been deleted.
         return groups_->coordinator().reconsider();
     }
     if (!store_.on_disk(result) && !state_.on_disk(result) && !publisher_.on_disk(result)) holder_.on_disk(result);
@@ -264,7 +264,7 @@ base::Result<Purged> Engine::purge(const Purge& what) {
 
 void Engine::set_keeper(const base::EndpointId& id, const wire::KnownKeeper& keeper) {
     if (id == self_ || !state_.set_keeper(id, keeper)) return;
-    if (successors_.contains(id)) is_sole_stale_ = true;
+    if (!holdings_.retired.empty()) is_sole_stale_ = true;
     if (keeper.awaited().empty()) successors_.erase(id);
     // A returning keeper does not know that we forgot its confirmations. Listing the logs makes it confirm them again.
     if (keeper.keeps.empty())
@@ -335,6 +335,7 @@ void Engine::set_holder(const HolderInfo& holder) {
         holder_.refer_to(holder, Holder::Audience::own_leaves);
     if (holder.holdings.all().empty() && !holder.is_seed) return remove_holder(holder.id);
     if (std::exchange(holders_[holder.id], holder) == holder) return;
+    review_sole_copies(holder.id);
     each([&](Subscription& subscription) { subscription.sources().set(holder); });
     groups_->on_holder_changed(holder.id);
 }
@@ -359,6 +360,8 @@ void Engine::remove_holder(const base::EndpointId& id) {
     const auto leaf = leaves_.find(id);
     if (leaf == leaves_.end()) holder_.refer_to({id, {}}, Holder::Audience::own_leaves);
     if (keeping_ && state_.keepers().contains(id)) watch_.look_soon();
+    if (!state_.keepers().contains(id)) successors_.erase(id);
+    review_sole_copies(id);
     peer_gaps_.on_holdings(id, {});
     if (holders_.erase(id) > 0) {
         each([&](Subscription& subscription) { subscription.sources().remove(id); });
@@ -399,8 +402,7 @@ void Engine::run() {
             if (subscription.has_work()) subscription.run();
         });
     groups_->run();
-    for (const auto& [keeper, group] : groups_->coordinator().peers().take_overs())
-        on_group_taken_over(keeper, group);
+    take_group_receipts();
     forget_expired_logs();
     holder_.run();
     if (is_sole_stale_) find_sole_copies();

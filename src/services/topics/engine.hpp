@@ -37,7 +37,8 @@ struct SubscriptionStatus {
     std::vector<Awaited> awaited;
 };
 
-// Selects the logs to delete on this node. An unset tenant or publisher matches all.
+// Selects the logs to delete on this node. An unset tenant or publisher matches all. A wildcard as the
+// tenant selects no log, but the groups whose pattern begins with it.
 struct Purge {
     std::string tenant{};
     std::optional<base::EndpointId> publisher{};
@@ -45,7 +46,7 @@ struct Purge {
 
 struct Purged {
     std::uint64_t events = 0;
-    std::uint64_t groups = 0;  // Only those of a tenant that this node no longer keeps are purged.
+    std::uint64_t groups = 0;  // Only those whose pattern this node no longer keeps are purged.
 };
 
 class Engine final : private Store::Listener, private Holder::Listener {
@@ -129,7 +130,7 @@ private:
         Subscription subscription;
     };
 
-    struct Successor {  // A known keeper, and what it has taken over.
+    struct Successor {  // What another keeper has taken over.
         wire::Patterns patterns;
         std::set<wire::GroupId> groups;
     };
@@ -156,9 +157,10 @@ private:
     void on_loaded();
     void retire_unkept();
     void retire_left_over_groups();
-    [[nodiscard]] std::set<std::string> tenants_with_retired_events() const;
     void find_sole_copies();
-    void on_group_taken_over(const base::EndpointId& keeper, const wire::GroupId& group);
+    [[nodiscard]] bool any_keeper_may_have(const wire::GroupId& group);
+    void review_sole_copies(const base::EndpointId& holder);
+    void take_group_receipts();
     std::uint64_t purge_left_over_groups(const std::string& tenant);
     void check_publish_grants();
     void update_holdings();
@@ -195,7 +197,7 @@ private:
     std::size_t expired_logs_max_ = kDormantLogsMax;  // Threshold for forgetting expired logs.
     wire::Holdings holdings_;
     wire::Patterns publish_grants_{"**"};
-    std::map<base::EndpointId, Successor> successors_;
+    std::map<base::EndpointId, Successor> successors_;  // Known keepers, and members.
     SoleCopies sole_;
     bool is_sole_stale_ = false;
     std::map<base::EndpointId, HolderInfo> holders_;  // Bounded by the size of the directories.

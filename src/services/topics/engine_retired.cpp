@@ -27,80 +27,84 @@ void Engine::retire_unkept() {
 void Engine::retire_left_over_groups() {
     const wire::Holdings before = holdings_;
     for (const auto& [id, group] : groups_->coordinator().table().all())
-        if (is_left_over(id, config_.keep)) holdings_.retired.add(id.tenant());
+        if (!wire::covers(config_.keep, id.pattern)) holdings_.retired.add(id.tenant());
     find_sole_copies();
     if (holdings_ != before) update_holdings();
 }
 
-// The tenants with events from before their patterns were retired.
-std::set<std::string> Engine::tenants_with_retired_events() const {
-    std::set<std::string> tenants;
-    for (const auto& [id, log] : store_.logs())
-        if ((!log.inventory.events.empty() || log.retained_bytes() > 0) &&
-            log.inventory.oldest_ms <= state_.retired_ms())
-            tenants.insert(id.tenant);
-    return tenants;
-}
-
 // Recomputes Holdings::sole. A tenant stays in it until another keeper has taken over each of its left-over groups,
-// and each of its retired patterns unless their copies have expired.
+// and each of its retired patterns unless their copies have expired. A deletion counts only while another keeper may
+// have the group.
 void Engine::find_sole_copies() {
     is_sole_stale_ = false;
     if (holdings_.retired.empty()) return;
-    const auto any_successor = [&](const auto& has_it) {
+    const auto any_successor = [&](std::string_view tenant, const auto& has_it) {
         return std::ranges::any_of(successors_, [&](const auto& entry) {
-            return !state_.keepers().at(entry.first).is_remote && has_it(entry.second);
+            const auto known = state_.keepers().find(entry.first);
+            return known != state_.keepers().end() && !known->second.is_remote &&
+                   known->second.keeps.may_contain(tenant) && has_it(entry.second);
         });
     };
     const auto has_successor = [&](std::string_view pattern) {
-        return any_successor([&](const Successor& one) { return wire::covers(one.patterns, pattern); });
+        return any_successor(wire::tenant_of(pattern),
+                             [&](const Successor& one) { return wire::covers(one.patterns, pattern); });
     };
     sole_ = {};
-    holdings_.sole = {};
-    for (const std::string& tenant : tenants_with_retired_events()) {
-        if (std::ranges::all_of(wire::within_tenant(state_.retired(), tenant), has_successor)) continue;
-        sole_.tenants.insert(tenant);
-        holdings_.sole.add(tenant);
-    }
+    for (const auto& [id, log] : store_.logs())
+        if ((!log.inventory.events.empty() || log.retained_bytes() > 0) &&
+            log.inventory.oldest_ms <= state_.retired_ms())
+            sole_.tenants.insert(id.tenant);
+    std::erase_if(sole_.tenants, [&](const std::string& tenant) {
+        return std::ranges::all_of(wire::within_tenant(state_.retired(), tenant), has_successor);
+    });
     for (const auto& entry : groups_->coordinator().table().all()) {
         const wire::GroupId& id = entry.first;
-        if (!entry.second.record.exists() || !is_left_over(id, config_.keep) ||
-            any_successor([&](const Successor& one) { return one.groups.contains(id); }))
-            continue;
-        sole_.groups.push_back(id);
-        holdings_.sole.add(id.tenant());
+        const auto has_it = [&](const Successor& one) { return one.groups.contains(id); };
+        if (!wire::covers(config_.keep, id.pattern) && !any_successor(id.tenant(), has_it) &&
+            (entry.second.record.exists() || any_keeper_may_have(id)))
+            sole_.groups.push_back(id);
     }
+    holdings_.sole = {};
+    for (const std::string& tenant : sole_.tenants)
+        holdings_.sole.add(tenant);
+    for (const wire::GroupId& id : sole_.groups)
+        holdings_.sole.add(id.tenant());
     watch_.look_now();
 }
 
+// The grants of a keeper that is away are not known.
+bool Engine::any_keeper_may_have(const wire::GroupId& group) {
+    return !away_keepers({group.pattern}).empty() || groups_->coordinator().peers().any_may_take(group);
+}
+
+void Engine::review_sole_copies(const base::EndpointId& holder) {
+    if (!holdings_.retired.empty() && state_.keepers().contains(holder)) is_sole_stale_ = true;
+}
+
+// A member's answer can come before the digest that makes it a keeper.
 void Engine::on_taken_over(const base::EndpointId& keeper, const wire::Patterns& patterns) {
-    if (!state_.keepers().contains(keeper)) return;
+    if (!state_.keepers().contains(keeper) && !port_.is_member(keeper)) return;
     successors_[keeper].patterns = patterns;
     is_sole_stale_ = true;
 }
 
-// Groups do not expire. So the record stays only beside events, which would be done again without it.
-void Engine::on_group_taken_over(const base::EndpointId& keeper, const wire::GroupId& group) {
-    if (!state_.keepers().contains(keeper)) return;
-    const auto is_of_group = [&](const std::string& tenant) {
-        return state_.has_kept(tenant) && wire::covers(group.tenant(), tenant);
-    };
-    if (std::ranges::any_of(tenants_with_retired_events(), is_of_group))
-        successors_[keeper].groups.insert(group);
-    else
-        groups_->coordinator().table().forget(group);
-    is_sole_stale_ = true;
+void Engine::take_group_receipts() {
+    for (const GroupReceipt& receipt : groups_->coordinator().peers().take_receipts()) {
+        std::set<wire::GroupId>& groups = successors_[receipt.keeper].groups;
+        receipt.is_given ? void(groups.insert(receipt.group)) : void(groups.erase(receipt.group));
+        is_sole_stale_ = true;
+    }
 }
 
-// Returns how many it has forgotten, without those that were deleted before.
+// Returns how many records it has forgotten, with those of deleted groups.
 std::uint64_t Engine::purge_left_over_groups(const std::string& tenant) {
     GroupTable& table = groups_->coordinator().table();
     std::uint64_t count = 0;
     for (auto next = table.all().begin(); next != table.all().end();) {
-        const auto& [id, group] = *next++;
-        if (!is_left_over(id, config_.keep) || (!tenant.empty() && !wire::covers(id.tenant(), tenant))) continue;
-        count += group.record.exists() ? 1U : 0U;
-        table.forget(wire::GroupId(id));
+        const wire::GroupId id = next++->first;
+        if (wire::covers(config_.keep, id.pattern) || (!tenant.empty() && id.tenant() != tenant)) continue;
+        ++count;
+        table.forget(id);
         is_sole_stale_ = true;
     }
     return count;

@@ -47,7 +47,8 @@ CallResult purge(const Call& call) {
     const std::string tenant = call.text("tenant");
     if (call.has("keeper") == (call.has("tenant") || call.has("publisher")))
         return base::invalid("request: takes either a keeper, or a tenant, a publisher or both");
-    if (const auto name = wire::parse_name("tenant", tenant); !name && call.has("tenant"))
+    if (const auto name = wire::parse_name("tenant", tenant);
+        !name && call.has("tenant") && tenant != "*" && tenant != "**")
         return tl::unexpected(name.error());
     Topics& service = call.use<Topics>();
     const node::Node& node = call.use<NodeView>().node();

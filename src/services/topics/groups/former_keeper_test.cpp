@@ -47,15 +47,14 @@ protected:
     Worker& one_ = workers_.emplace_back(world_, start({}));
 };
 
-TEST_F(LeftOverGroup, IsHandedOverAndThenForgotten) {
+TEST_F(LeftOverGroup, IsHandedOver) {
     EXPECT_TRUE(warns()) << troubles_of(former_);
     EXPECT_FALSE(former_.engine->holdings().sole.empty());
     publish(start(), {"a"});
     World::Node& successor = start_keeper();
     world_.run_for(2s);
     EXPECT_EQ(troubles_of(former_), "");
-    restart(successor), restart(former_);
-    EXPECT_EQ(former_.engine->holdings(), wire::Holdings());
+    restart(successor);
     retire(former_);
     one_.join({"g", "acme/**", wire::ReadStart::ago(0)});
     world_.run_for(1min);
@@ -74,15 +73,28 @@ TEST_F(LeftOverGroup, IsNotTakenOverByAKeeperOfFewerTopicsOrWithAFullDisk) {
     EXPECT_TRUE(world_.run_until([&] { return troubles_of(former_).empty(); }, 2min));
 }
 
-TEST_F(LeftOverGroup, IsNotTakenOverByAKeeperWithoutRoomForIt) {
+TEST_F(LeftOverGroup, WaitsUntilAKeeperHasRoomForIt) {
     retire(former_);
-    start_keeper();
+    World::Node& keeper = start_keeper();
     for (const std::string& name : numbers(kGroupsOfTenantMax))
         worker({"g" + name, "acme/**"});
     world_.run_for(1min);
     world_.start(former_);
     world_.run_for(5min);
     EXPECT_TRUE(warns()) << troubles_of(former_);
+    inquire(keeper, {wire::GroupAction::remove, "acme/**", "g0"}, &keeper);
+    world_.run_for(5s);
+    EXPECT_EQ(troubles_of(former_), "");
+}
+
+TEST_F(LeftOverGroup, IsAtRiskAgainWhenTheSuccessorKeepsOtherTopics) {
+    World::Node& successor = start_keeper();
+    for (const char* pattern : {"other/**", "acme/a"}) {
+        successor.config.keep = {"**"}, restart(successor);
+        EXPECT_EQ(troubles_of(former_), "");
+        successor.config.keep = {pattern}, restart(successor);
+        EXPECT_TRUE(warns()) << pattern;
+    }
 }
 
 TEST_F(LeftOverGroup, IsGivenUpByAPurgeOfItsTenant) {
@@ -94,6 +106,44 @@ TEST_F(LeftOverGroup, IsGivenUpByAPurgeOfItsTenant) {
     restart(former_);
     EXPECT_EQ(former_.engine->holdings(), wire::Holdings());
 }
+
+TEST_F(GroupsTest, OneOfAllTenantsIsLeftOverAtAKeeperOfOneTenant) {
+    World::Node& keeper = start_keeper();
+    worker({"g", "*/jobs"});
+    world_.run_for(5s);
+    keeper.config.keep = {"other/**"}, restart(keeper);
+    EXPECT_TRUE(troubles_of(keeper).starts_with("group g of */jobs")) << troubles_of(keeper);
+    EXPECT_FALSE(keeper.engine->purge({"acme"}));
+    EXPECT_EQ(keeper.engine->purge({"*"}).value().groups, 1U);
+}
+
+// The parameter is whether the group is made again.
+class DeletedGroup : public GroupsTest, public testing::WithParamInterface<bool> {};
+
+TEST_P(DeletedGroup, AFormerKeeperWarnsUntilOneThatWasAwayHasTheNews) {
+    World::Node &former = start_keeper(), &away = start_keeper();
+    Worker& one = worker();
+    world_.run_for(5s);
+    one.leave();
+    if (!GetParam()) retire(away);
+    inquire(former, {wire::GroupAction::remove, "acme/**", "g"}, &former);
+    if (GetParam()) {
+        retire(away), retire(former);
+        former.disk.files.erase(std::string(kGroupsFile));
+        world_.start(former);
+        one.join({"g", "acme/**"});
+        world_.run_for(30s);
+        one.leave();
+    }
+    former.config.keep = {}, restart(former);
+    EXPECT_TRUE(troubles_of(former).starts_with("group g")) << troubles_of(former);
+    world_.start(away);
+    ASSERT_TRUE(world_.run_until([&] { return troubles_of(former).empty(); }, 1min));
+    world_.crash(former), restart(away);
+    EXPECT_EQ(away.engine->group_lags().contains("acme/g"), GetParam());
+}
+
+INSTANTIATE_TEST_SUITE_P(, DeletedGroup, testing::Bool());
 
 TEST_F(GroupsTest, AFormerKeeperWhoseEventsHaveExpiredStillWaitsForASuccessor) {
     World::Node &former = start_keeper(), &publisher = start();

@@ -26,11 +26,6 @@ wire::TenantSet kept_now_or_before(const HolderInfo& holder) {
 
 }  // namespace
 
-bool is_left_over(const wire::GroupId& group, const wire::Patterns& keep) {
-    return std::ranges::none_of(
-        keep, [&](const std::string& kept) { return wire::overlaps(wire::tenant_of(kept), group.tenant()); });
-}
-
 void GroupPeers::set(const base::EndpointId& id, const HolderInfo* holder) {
     const bool is_keeper = holder != nullptr && !holder->is_remote && !kept_now_or_before(*holder).empty();
     const auto known = peers_.find(id);
@@ -81,6 +76,14 @@ bool GroupPeers::may_have(const Peer& peer, const std::string& pattern) {
 bool GroupPeers::any_may_keep(const std::string& pattern) {
     return std::ranges::any_of(peers_, [&](const auto& entry) {
         return entry.second.info.holdings.keeps.may_match({&pattern, 1}) && may_have(entry.second, pattern);
+    });
+}
+
+bool GroupPeers::any_may_take(const wire::GroupId& group) {
+    return std::ranges::any_of(peers_, [&](const auto& entry) {
+        const Peer& peer = entry.second;
+        return peer.info.holdings.keeps.may_match({&group.pattern, 1}) && may_have(peer, group.pattern) &&
+               !peer.declined.contains(group);
     });
 }
 
@@ -140,6 +143,18 @@ void GroupPeers::answer(LinkId link, const wire::GroupId& id, const StoredGroup*
                                 : wire::GroupUpdate{{id.name, {id.pattern}}, wire::GroupRole::none, true, true});
 }
 
+// An older generation is not merged, or we would send ours again and again. If the merge makes a newer one, that is
+// sent with a new question.
+void GroupPeers::on_receipt(Peer& peer, const wire::GroupUpdate& update) {
+    const wire::GroupId id = update.record.id();
+    const StoredGroup* own = table_.find(id);
+    if (own == nullptr) return;
+    if (update.record.generation >= own->record.generation) listener_.on_update(peer.info.id, update);
+    const bool is_given = update.record.generation == own->record.generation;
+    is_given ? void(peer.declined.erase(id)) : void(peer.declined.insert(id));
+    receipts_.push_back({peer.info.id, id, is_given});
+}
+
 bool GroupPeers::on_part(Inflow& inflow, const wire::GroupStatePart& part) {
     inflow.update.insert(inflow.update.end(), part.bytes.begin(), part.bytes.end());
     if (!part.is_last) return inflow.update.size() <= wire::kGroupUpdateMax;
@@ -147,12 +162,15 @@ bool GroupPeers::on_part(Inflow& inflow, const wire::GroupStatePart& part) {
     if (!update) return false;
     Peer& peer = peers_.at(inflow.peer);
     const wire::GroupId id = update->record.id();
-    const bool was_asked = update->is_answer && peer.questions.erase(id) > 0;
+    if (update->is_answer) peer.questions.erase(id);
+    if (!update->is_answer && update->is_whole)
+        for (const wire::GroupId& declined : std::exchange(peer.declined, {}))
+            peer.sent.erase(declined), peer.confirmed.erase(declined);
     if (!may_have(peer, id.pattern)) return true;
-    if (const StoredGroup* own = table_.find(id);
-        was_asked && peer.offered.contains(id) && own != nullptr && update->record.generation >= own->record.generation)
-        take_overs_.emplace_back(inflow.peer, id);
-    listener_.on_update(inflow.peer, *update);
+    if (update->is_answer && !wire::covers(keep_, id.pattern))
+        on_receipt(peer, *update);
+    else
+        listener_.on_update(inflow.peer, *update);
     return true;
 }
 
@@ -204,8 +222,6 @@ void GroupPeers::tend(Peer& peer) {
             !may_have(peer, id.pattern) || !port_.may(self_, wire::TopicRight::keep, id.pattern))
             continue;
         unsent.emplace_back(&id, &group);
-        if (is_left_over(id, keep_) && peer.offered.insert(id).second)
-            peer.questions[id] = {{id.name, id.pattern, true}};
     }
     if (!peer.link) {
         if ((unsent.empty() && peer.questions.empty()) || !has_come(peer.due_at)) return;
@@ -221,6 +237,7 @@ void GroupPeers::tend(Peer& peer) {
     for (const auto& [id, group] : unsent) {
         if (!links_.has_room(link)) return;
         send(link, update_since(*group, std::exchange(peer.sent[*id], group->version)));
+        if (!wire::covers(keep_, id->pattern)) peer.questions[*id] = {{id->name, id->pattern, true}};
     }
     // Questions come last, so that an answer shows that the peer has our records.
     for (auto& [id, question] : peer.questions)

@@ -11,8 +11,9 @@
 //  3. A keeper takes a record only from a member of its mesh that may keep the pattern, and only if it keeps that
 //     itself or has the group already.
 //  4. A former keeper counts as one here. So it hands its records over like its events, and they do not go stale.
-//  5. A group is *left over* if this node keeps nothing of its tenant any more. Each keeper is asked once whether it
-//     has taken the group over, and says so when it has the record on disk.
+//  5. A group is *left over* if this node no longer keeps all of its pattern. With each such record it asks for a
+//     *receipt*, which a keeper of the pattern gives when it has the record on disk. One that has declined is asked
+//     again when its groups change, since it may have lacked room.
 
 #include <map>
 #include <set>
@@ -25,7 +26,11 @@
 
 namespace grapevine::services::topics {
 
-[[nodiscard]] bool is_left_over(const wire::GroupId& group, const wire::Patterns& keep);
+struct GroupReceipt {
+    base::EndpointId keeper;
+    wire::GroupId group;
+    bool is_given = false;
+};
 
 class GroupPeers final : private LinkOwner {
 public:
@@ -51,14 +56,15 @@ public:
     void stop_asking(const wire::GroupId& group);
     [[nodiscard]] bool is_asking(const wire::GroupId& group) const;
     [[nodiscard]] bool any_may_keep(const std::string& pattern);
+    // Whether a keeper that may keep the left-over group has not declined it.
+    [[nodiscard]] bool any_may_take(const wire::GroupId& group);
     // Whether changes are on their way to a keeper that is connected.
     [[nodiscard]] bool is_sending() const;
     // Sends what is left without waiting for a backoff, and makes the links end as soon as all is sent.
     void drain();
     void reconsider() { is_dirty_ = true; }
-    // Returns the keepers that have taken over a left-over group since the last call.
-    using TakeOvers = std::vector<std::pair<base::EndpointId, wire::GroupId>>;
-    [[nodiscard]] TakeOvers take_overs() { return std::exchange(take_overs_, {}); }
+    // Returns the answers for left-over groups that have come since the last call.
+    [[nodiscard]] std::vector<GroupReceipt> take_receipts() { return std::exchange(receipts_, {}); }
 
     [[nodiscard]] bool has_work() const {
         return table_.is_loaded() && (is_dirty_ || seen_version_ != table_.version() || seen_saves_ != table_.saves());
@@ -76,7 +82,7 @@ private:
         HolderInfo info;
         std::map<wire::GroupId, std::uint64_t> confirmed{}, sent{};  // Versions; the latter of the present link.
         std::map<wire::GroupId, Question> questions{};
-        std::set<wire::GroupId> offered{};  // Left-over groups that it was asked to take over.
+        std::set<wire::GroupId> declined{};  // Left-over groups.
         std::optional<LinkId> link{};
         bool is_parking = false;
         base::TimePoint due_at{};  // Of the next dial, or of the link's end.
@@ -97,6 +103,7 @@ private:
     // Returns false if the link is to be closed.
     [[nodiscard]] bool read(LinkId link, Inflow& inflow);
     [[nodiscard]] bool on_part(Inflow& inflow, const wire::GroupStatePart& part);
+    void on_receipt(Peer& peer, const wire::GroupUpdate& update);
     void on_question(LinkId link, Inflow& inflow, const wire::AskGroup& asked);
     void answer(LinkId link, const wire::GroupId& id, const StoredGroup* group);
     void tend(Peer& peer);
@@ -111,7 +118,7 @@ private:
     const wire::Patterns& keep_;
     std::map<base::EndpointId, Peer> peers_;  // Bounded by the directory.
     std::map<LinkId, Inflow> inflows_;        // Two for each peer.
-    TakeOvers take_overs_;
+    std::vector<GroupReceipt> receipts_;
     std::uint64_t seen_version_ = 0, seen_saves_ = 0;
     std::optional<base::TimePoint> deadline_;
     bool is_dirty_ = false, is_draining_ = false;
