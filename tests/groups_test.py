@@ -172,8 +172,10 @@ def a_former_keeper_warns_until_its_groups_are_taken_over_or_purged(home):
         old.start("node")
         cli.wait_until(lambda: "group acme of acme/**, and 1 more" in old.issues().get("events_at_risk", ""), 30, "it names both")
         hub.say("pub", "acme/jobs", "meanwhile", "--copies", "0")
-        hosts.join(hub, "keeper", "--keep", "acme/**", grants=ENOUGH)
-        cli.wait_until(lambda: "group beta of beta/**: " in old.issues().get("events_at_risk", ""), 30, "one is left")
+        new = hosts.join(hub, "keeper", "--keep", "acme/**", grants=ENOUGH)
+        for grants, text in (ENOUGH, "beta/**: "), (("--keep", "acme/a"), "acme/**, and 1 more"), (ENOUGH, "beta/**: "):
+            hub.say("set", new.name, *grants)
+            cli.wait_until(lambda: text in old.issues().get("events_at_risk", ""), 30, f"it says '{text}'")
         assert "its records of 1 groups" in old.say("purge", "beta")
         cli.wait_until(lambda: "events_at_risk" not in old.issues(), 30, "none is left")
         old.program.end()

@@ -77,8 +77,17 @@ bool Engine::any_keeper_may_have(const wire::GroupId& group) {
     return !away_keepers({group.pattern}).empty() || groups_->coordinator().peers().any_may_take(group);
 }
 
+// A keeper cannot serve what it has lost its grant for. It answers again when that is back.
 void Engine::review_sole_copies(const base::EndpointId& holder) {
-    if (!holdings_.retired.empty() && state_.keepers().contains(holder)) is_sole_stale_ = true;
+    if (holdings_.retired.empty() || !state_.keepers().contains(holder)) return;
+    is_sole_stale_ = true;
+    const auto successor = successors_.find(holder);
+    if (successor == successors_.end() || !port_.is_member(holder)) return;
+    const auto is_denied = [&](const std::string& pattern) {
+        return port_.cover(holder, wire::TopicRight::keep, pattern) != Cover::all;
+    };
+    std::erase_if(successor->second.patterns, is_denied);
+    std::erase_if(successor->second.groups, [&](const wire::GroupId& group) { return is_denied(group.pattern); });
 }
 
 // A member's answer can come before the digest that makes it a keeper.
