@@ -74,6 +74,19 @@ def join_leaf(hosts, hub, *invitation, words=()):
     return leaf
 
 
+def publish_after_changes(issuer, host, topics):
+    """Adds each topic to the host's grants, and publishes an event there that a keeper must confirm. None takes all away."""
+    grants = ()
+    for topic in topics:
+        grants = (*grants, "--publish", topic) if topic else ()
+        issuer.say("set", host.name, *(grants or ["--no-topics"]))
+        if topic:
+            cli.wait_until(lambda: host.run("pub", topic, "try", "--copies", "0")[0] == 0, 20, f"it may publish to {topic}")
+            host.say("pub", topic, "kept", "--copies", "1", "--timeout", f"{20 * cli.SLOW}s")
+        else:
+            cli.wait_until(lambda: host.run("pub", topics[0], "try", "--copies", "0")[0] != 0, 20, "it may not publish")
+
+
 def meet(*hosts, seconds=20):
     everybody = {host.id for host in hosts}
     cli.wait_until(lambda: all(everybody <= host.known() for host in hosts), seconds, "all know each other")

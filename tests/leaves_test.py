@@ -6,7 +6,7 @@ import shutil
 import sys
 
 import cli_support as cli
-from join_support import LOOPBACK, Hosts, join_leaf, leaves_of
+from join_support import LOOPBACK, Hosts, join_leaf, leaves_of, publish_after_changes
 
 
 def a_leaf_is_listed_reached_changed_and_removed(home):
@@ -99,6 +99,15 @@ def a_parent_without_room_refers_the_others_to_its_leaves(home):
         leaf.say("pub", "farm/temp", "last", "--copies", "1", "--timeout", "30s")
 
 
+def a_keeper_that_is_not_its_parent_follows_a_leafs_grants(home):
+    with Hosts(home) as hosts:
+        hub = hosts.init("farm", "--no-keep")
+        hosts.join(hub, "keeper", "--keep", "**", grants=("--keep", "**"))
+        leaf = join_leaf(hosts, hub, "--publish", "acme/a")
+        publish_after_changes(hub, leaf, ["acme/a", "acme/b", "beta/a", None, "acme/a"])
+
+
 if __name__ == "__main__":
     sys.exit(cli.main([a_leaf_is_listed_reached_changed_and_removed, what_a_leaf_cannot_be_is_refused_in_words, members_come_in_pages,
-                       a_cloned_leaf_is_reported, a_parent_without_room_refers_the_others_to_its_leaves]))
+                       a_cloned_leaf_is_reported, a_parent_without_room_refers_the_others_to_its_leaves,
+                       a_keeper_that_is_not_its_parent_follows_a_leafs_grants]))

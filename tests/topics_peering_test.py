@@ -5,7 +5,7 @@ import sys
 
 import cli_support as cli
 from forward_support import Backend, carries, free_address, is_reset
-from join_support import Hosts
+from join_support import Hosts, publish_after_changes
 
 
 def export(host, pattern):
@@ -59,6 +59,13 @@ def copies_in_a_mesh_that_only_keeps_are_read_back(home):
         city.say("peer", farm.say("peers", "--card"), "--visit", "*", "--publish", "acme/**", "--subscribe", "acme/**")
         await_export(farm, "acme/**", 0, "copied")
         assert export(farm, "acme/**")[:2] == (0, "copied\n")
+
+
+def a_keeper_follows_the_grants_of_a_publisher_in_the_other_mesh(home):
+    with Hosts(home) as hosts:
+        farm, _ = peered(hosts, "--keep", "acme/**")
+        pump = hosts.join(farm, "pump", grants=("--publish", "acme/a"))
+        publish_after_changes(farm, pump, ["acme/a", "acme/b", None, "acme/c"])
 
 
 def a_peer_has_groups_of_its_own_and_loses_them_with_its_grant(home):
@@ -129,5 +136,6 @@ def a_narrowed_peering_ends_a_forwarded_connection(home):
 if __name__ == "__main__":
     sys.exit(cli.main([what_is_away_in_the_other_mesh_counts_only_for_the_shared_tenant,
                        a_hub_keeps_the_tenant_that_it_is_granted, copies_in_a_mesh_that_only_keeps_are_read_back,
+                       a_keeper_follows_the_grants_of_a_publisher_in_the_other_mesh,
                        a_peer_has_groups_of_its_own_and_loses_them_with_its_grant, a_group_takes_only_what_the_peering_lets_in,
                        a_peer_reaches_neither_a_third_mesh_nor_its_groups, a_narrowed_peering_ends_a_forwarded_connection]))

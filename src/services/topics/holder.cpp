@@ -92,6 +92,12 @@ void Holder::on_peer_changed(const base::EndpointId& peer) {
             if (const auto may = check_rights(reader); !may) refuse(link, reader, may.error());
 }
 
+void Holder::on_own_grants_changed() {
+    for (auto next = readers_.begin(); next != readers_.end();)
+        if (const auto& [link, reader] = *next++; reader.open && reader.peer != self_)
+            links_.close(link), on_closed(LinkId(link), {});
+}
+
 void Holder::run() {
     if (!store_.loaded()) return;
     if (has_buffer()) active_.merge(std::exchange(held_back_, {}));
@@ -145,7 +151,7 @@ void Holder::serve(LinkId link, Reader& reader) {
 base::Status Holder::on_frame(LinkId link, Reader& reader, wire::LogFrame& frame) {
     if (!reader.open) {
         if (reader.survey) return {};
-        if (auto* open = std::get_if<wire::OpenLogs>(&frame)) return on_open(reader, std::move(*open));
+        if (auto* open = std::get_if<wire::OpenLogs>(&frame)) return on_open(link, reader, std::move(*open));
         if (!std::holds_alternative<wire::Wake>(frame))
             return base::invalid("the stream must begin with OpenLogs or Wake");
         listener_.on_wake(reader.peer);
@@ -186,11 +192,13 @@ base::Status Holder::check_rights(const Reader& reader) {
     return {};
 }
 
-base::Status Holder::on_open(Reader& reader, wire::OpenLogs open) {
+base::Status Holder::on_open(LinkId link, Reader& reader, wire::OpenLogs open) {
     reader.survey = open.survey;
     reader.open = std::move(open);
     if (auto may = check_rights(reader); !may) return may;
     reader.close_at.reset();
+    if (const base::ByteView ticket = port_.ticket_of(self_); !ticket.empty() && reader.peer != self_)
+        links_.send(link, wire::ReadTicket{wire::kOwnTicket, {ticket.begin(), ticket.end()}});
     if (reader.open->role == wire::ReaderRole::keeper) listener_.on_keeper_link(reader.peer, reader.open->patterns);
     for (const auto& [id, log] : store_.logs())
         if (is_for(reader, id)) reader.to_list.insert(id);

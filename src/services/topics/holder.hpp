@@ -16,6 +16,9 @@
 //     leaves to the other holders, unless it keeps all of the reader's topics itself (holder_referrals.cpp). Even
 //     then, keepers are referred to a leaf that waits for more than one copy, or of which the parent does not take all
 //     topics. If it has no room for a leaf's events, all readers are referred.
+//  8. A link begins with this node's ticket, and ends when its grants for topics change. The reader's copy may be old:
+//     gossip takes time, and nothing updates the digest of a leaf or of another mesh's node. Such a reader does not
+//     believe the ticket, but tries again until it has that from the directory, the leaf's parent or a gateway.
 
 #include <cstdint>
 #include <deque>
@@ -83,6 +86,7 @@ public:
     void on_changed(const wire::LogId& log, Urgency urgency);
     // Continues the reads that wait for the log's TopicIndex.
     void on_indexed(const wire::LogId& log);
+    void on_own_grants_changed();
     // The peer may have a new ticket, or be reachable again.
     void on_peer_changed(const base::EndpointId& peer);
     void on_peer_left(const base::EndpointId& peer) { sleepers_.forget(peer); }
@@ -163,7 +167,7 @@ private:
     [[nodiscard]] bool has_buffer() const { return links_.buffered() + fetched_bytes_ < kLinksBufferedMax; }
     void serve(LinkId link, Reader& reader);
     base::Status on_frame(LinkId link, Reader& reader, wire::LogFrame& frame);
-    base::Status on_open(Reader& reader, wire::OpenLogs open);
+    base::Status on_open(LinkId link, Reader& reader, wire::OpenLogs open);
     base::Status check_rights(const Reader& reader);
     [[nodiscard]] bool is_other_subscriber(const Reader& reader) const;
     [[nodiscard]] bool owes_leaving(const Reader& reader) const;

@@ -82,6 +82,10 @@ public:
                                            std::string_view pattern) = 0;
     // Returns the current admission ticket of this node, a member or a holder. Empty if none is known.
     [[nodiscard]] virtual base::ByteView ticket_of(const base::EndpointId& node) const = 0;
+    // Whether the ticket that a holder shows has later grants than ticket_of(). If so, the next dial looks it up again.
+    [[nodiscard]] virtual bool drop_if_outdated(const base::EndpointId& /*holder*/, base::ByteView /*shown*/) {
+        return false;
+    }
     // How much of the pattern the holder may publish or keep. `holder` is this node or one that it has dialled. This
     // method and proves() apply the rules of the holder's mesh.
     [[nodiscard]] virtual Cover cover(const base::EndpointId& holder, wire::TopicRight right,

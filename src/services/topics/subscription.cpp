@@ -171,6 +171,11 @@ void Subscription::read_link(LinkId link) {
 
 // Frames of a stopped read are dropped.
 void Subscription::on_frame(Source& source, wire::LogFrame& frame) {
+    if (const auto* own = std::get_if<wire::ReadTicket>(&frame); own != nullptr && own->read == wire::kOwnTicket) {
+        if (port_.drop_if_outdated(source.info.id, own->ticket))
+            sources_.fail(source, "its new ticket has not reached this node");
+        return;
+    }
     const auto of_read = base::Overloaded{
         [&](const wire::LogId& log, wire::ReadBatch& read) { on_batch(source, log, read.batch); },
         [&](const wire::LogId& log, const wire::ReadSkip& skip) { on_skip(source, log, skip.span); },

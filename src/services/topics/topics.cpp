@@ -63,6 +63,9 @@ void Topics::on_start() {
 
 void Topics::check_own_grants() {
     if (auto patterns = grants_.own_publish_grants()) engine_.set_publish_grants(std::move(*patterns));
+    if (const auto ticket = wire::read_ticket(credentials_.own_ticket());
+        ticket && std::exchange(own_grants_, ticket->value.topics) != ticket->value.topics)
+        engine_.holder().on_own_grants_changed();
     std::string text;
     for (const std::string& pattern : engine_.config().keep)
         if (const auto may = grants_.may_anywhere(wire::TopicRight::keep, pattern); !may)
@@ -170,6 +173,16 @@ base::ByteView Topics::ticket_of(const base::EndpointId& node) const {
         return entry.second.peer == node && (!entry.second.is_dialled || context_.config.is_leaf);
     };
     return std::ranges::any_of(carriers_, is_its_link) ? credentials_.ticket_of(node) : base::ByteView();
+}
+
+// The ticket proves nothing, since it may be revoked. It only makes this node ask those that would know.
+bool Topics::drop_if_outdated(const base::EndpointId& holder, base::ByteView shown) {
+    if (std::ranges::equal(shown, ticket_of(holder))) return false;
+    const auto known = wire::read_ticket(ticket_of(holder)), other = wire::read_ticket(shown);
+    if (!known || !other || known->value.topics == other->value.topics || !wire::is_behind(known->value, other->value))
+        return false;
+    if (context_.directory.find(holder) == nullptr) lookups_.forget(holder);
+    return true;
 }
 
 // This node's own right may also come from a visitor ticket, which lets it keep the logs of another mesh.

@@ -97,6 +97,10 @@ private:
     std::size_t write(LinkId link, base::ByteView data) override;
     void consume(LinkId link, std::size_t bytes) override;
     void close(LinkId link) override;
+    void look_up(LinkId link, const std::string& name, const wire::Patterns& wanted, bool may_be_cached);
+    [[nodiscard]] bool may_hold(const base::EndpointId& holder, const wire::Digest& digest, std::string_view pattern);
+    [[nodiscard]] bool holds_none(const base::EndpointId& holder, const wire::Digest& digest,
+                                  const wire::Patterns& wanted);
     [[nodiscard]] bool may_serve(const base::EndpointId& holder, const wire::Digest& digest, std::string_view pattern);
     void connect(LinkId link, const wire::Digest& digest, const wire::Patterns& wanted);
     void open_streams();
@@ -123,6 +127,7 @@ private:
         return grants_.may(peer, right, pattern);
     }
     [[nodiscard]] base::ByteView ticket_of(const base::EndpointId& node) const override;
+    [[nodiscard]] bool drop_if_outdated(const base::EndpointId& holder, base::ByteView shown) override;
     [[nodiscard]] topics::Cover cover(const base::EndpointId& holder, wire::TopicRight right,
                                       std::string_view pattern) override;
     [[nodiscard]] bool proves(const base::EndpointId& holder, base::ByteView ticket, const base::EndpointId& publisher,
@@ -156,6 +161,7 @@ private:
     std::set<LinkId> unopened_;
     std::vector<std::pair<LinkId, topics::LinkEnd>> failed_;
     topics::Grants grants_;
+    std::vector<wire::TopicGrant> own_grants_;
     std::string keep_denial_;  // As last reported.
     wire::Holdings offered_;
     bool is_stale_ = false;  // The search state and offered holdings need recomputing.

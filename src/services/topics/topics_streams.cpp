@@ -14,11 +14,14 @@ constexpr std::uint64_t kResetCatchingUp = 3;  // Follows transport::kCloseRefus
 
 }  // namespace
 
+// A holder is passed over for its grants only by a digest that is fresh.
 void Topics::dial(LinkId link, const base::EndpointId& peer, const wire::Patterns& wanted) {
     carriers_.emplace(link, Carrier{peer});
     if (credentials_.is_catching_up()) return fail(link, {std::string(kCatchingUpRefusal)});
-    if (const wire::Digest* digest = context_.kernel.digest_of(peer)) return connect(link, *digest, wanted);
-    const auto remote = finder_.remote(peer);
+    const wire::Digest* known = context_.kernel.digest_of(peer);
+    const bool is_cached = context_.directory.find(peer) == nullptr && !is_own_leaf(peer);
+    if (known != nullptr && !(is_cached && holds_none(peer, *known, wanted))) return connect(link, *known, wanted);
+    const auto remote = known == nullptr ? finder_.remote(peer) : std::nullopt;
     if (!remote && !may_find(peer)) return fail(link, {"it is not in the directory"});
     if (!remote)
         return lookups_.locator().search(peer.hex(), {}, [this, link, peer, wanted](Locator::Completeness) {
@@ -26,24 +29,40 @@ void Topics::dial(LinkId link, const base::EndpointId& peer, const wire::Pattern
             const wire::Digest* digest = context_.kernel.digest_of(peer);
             digest != nullptr ? connect(link, *digest, wanted) : fail(link, {"no parent knows it"});
         });
-    lookups_.find(remote->name, Lookups::Traced::no, [this, link, wanted](const fabric::Outcome& outcome) {
+    look_up(link, remote->name, wanted, true);
+}
+
+void Topics::look_up(LinkId link, const std::string& name, const wire::Patterns& wanted, bool may_be_cached) {
+    lookups_.find(name, Lookups::Traced::no, [=, this](const fabric::Outcome& outcome) {
         if (!carriers_.contains(link)) return;
         if (outcome.verdict != fabric::LookupStatus::found || outcome.candidates.empty())
             return fail(link, {"the lookup in its mesh has failed: " + std::string(fabric::name(outcome.verdict))});
-        connect(link, outcome.candidates.front().digest, wanted);
+        const base::EndpointId peer = carriers_.at(link).peer;
+        const wire::Digest& digest = outcome.candidates.front().digest;
+        if (!may_be_cached || !holds_none(peer, digest, wanted)) return connect(link, digest, wanted);
+        lookups_.forget(peer);
+        look_up(link, name, wanted, false);
     });
+}
+
+bool Topics::may_hold(const base::EndpointId& holder, const wire::Digest& digest, std::string_view pattern) {
+    const auto has = [&](auto right) {
+        return grants_.cover(digest.ticket, holder, right, pattern) != topics::Cover::none;
+    };
+    const bool may_refer = !digest.leaf_types.empty() || is_parent(holder);
+    return has(wire::TopicRight::publish) || has(wire::TopicRight::keep) || may_refer;
+}
+
+bool Topics::holds_none(const base::EndpointId& holder, const wire::Digest& digest, const wire::Patterns& wanted) {
+    return !wanted.empty() && is_in_closed_mesh(holder) &&
+           std::ranges::none_of(wanted, [&](const std::string& pattern) { return may_hold(holder, digest, pattern); });
 }
 
 // For a holder in our mesh, also checks our own right to read, because we may have it only in another mesh.
 bool Topics::may_serve(const base::EndpointId& holder, const wire::Digest& digest, std::string_view pattern) {
     using enum wire::TopicRight;
-    const auto may_hold = [&](auto right) {
-        return grants_.cover(digest.ticket, holder, right, pattern) != topics::Cover::none;
-    };
     const auto may_read = [&](auto right) { return grants_.may(context_.key.id(), right, pattern).has_value(); };
-    const bool may_refer = !digest.leaf_types.empty() || is_parent(holder);
-    return (may_hold(publish) || may_hold(keep) || may_refer) &&
-           (!is_member(holder) || may_read(subscribe) || may_read(keep));
+    return may_hold(holder, digest, pattern) && (!is_member(holder) || may_read(subscribe) || may_read(keep));
 }
 
 void Topics::connect(LinkId link, const wire::Digest& digest, const wire::Patterns& wanted) {

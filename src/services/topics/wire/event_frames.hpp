@@ -146,7 +146,9 @@ struct ReadBatch {
     base::Bytes batch;  // Unexamined; all the rest of the frame.
     friend bool operator==(const ReadBatch&, const ReadBatch&) = default;
 };
-// From a keeper: the publisher's admission ticket under which it took the batches that follow.
+// From a keeper: the publisher's admission ticket under which it took the batches that follow. With
+// kOwnTicket in place of a read: the holder's present ticket, before its first listing.
+inline constexpr std::uint64_t kOwnTicket = 0;
 struct ReadTicket {
     std::uint64_t read = 0;
     base::Bytes ticket;  // Unexamined; all the rest of the frame.
