@@ -8,7 +8,7 @@ import time
 
 import cli_support as cli
 import forward_support as forward
-from join_support import Hosts, meet
+from join_support import Hosts, join_leaf, meet
 
 SHORT = "--ticket-life", f"{8 * cli.SLOW}s"
 
@@ -188,7 +188,20 @@ def a_removal_that_would_leave_a_way_in_says_so(home):
         assert hub.members()[desk.id]["state"] == "removed"
 
 
+def a_leaf_and_another_member_than_its_parent_stay_connected_across_renewals(home):
+    backend = forward.Backend()
+    with Hosts(home) as hosts:
+        hub = hosts.init("home", *SHORT)
+        db = hosts.join(hub, "db", "--expose", f"pg={backend.address}", "--allow", "pg=home.sensor")
+        leaf = join_leaf(hosts, hub)
+        cli.wait_until(lambda: leaf.run("request", db.name, "hello")[0] == 0, 20, "it reaches the member")
+        ends = tunnel(leaf, "home.db/pg", backend)
+        outlive_tickets(db, leaf, witness=hub)
+        assert forward.carries(*ends)
+
+
 if __name__ == "__main__":
     sys.exit(cli.main([no_connection_notices_a_renewal, a_laptop_that_slept_is_back_unless_it_was_removed, the_only_issuer_is_stolen,
                        an_issuer_that_has_moved_renews_and_admits, a_removal_that_would_leave_a_way_in_says_so,
-                       a_revocation_gives_no_removal_more_power_than_it_had, the_same_token_admits_a_node_again_whose_ticket_has_lapsed]))
+                       a_revocation_gives_no_removal_more_power_than_it_had, the_same_token_admits_a_node_again_whose_ticket_has_lapsed,
+                       a_leaf_and_another_member_than_its_parent_stay_connected_across_renewals]))

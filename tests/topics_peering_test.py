@@ -1,11 +1,12 @@
 #!/usr/bin/env python3
 """Two closed meshes that share one tenant: what the exit code of an export means, and what ends when the peering is narrowed."""
 
+import json
 import sys
 
 import cli_support as cli
 from forward_support import Backend, carries, free_address, is_reset
-from join_support import Hosts, publish_after_changes
+from join_support import LOOPBACK, Hosts, join_leaf, publish_after_changes
 
 
 def export(host, pattern):
@@ -19,8 +20,8 @@ def await_export(host, pattern, code, text):
     cli.wait_until(is_so, 90, f"an export of {pattern} ends with {code} and '{text}'", look_ms=300)
 
 
-def peered(hosts, *grants, keeper="city"):
-    farm, city = (hosts.init(mesh, "--type", "gateway", *["--no-keep"] * (mesh != keeper)) for mesh in ("farm", "city"))
+def peered(hosts, *grants, keeper="city", words=()):
+    farm, city = (hosts.init(mesh, "--type", "gateway", *words, *["--no-keep"] * (mesh != keeper)) for mesh in ("farm", "city"))
     farm.say("peer", city.say("peers", "--card"), "--visit", "*", "--subscribe", "acme/**", *grants)
     city.say("peer", farm.say("peers", "--card"), "--visit", "*", "--publish", "acme/**")
     return farm, city
@@ -66,6 +67,23 @@ def a_keeper_follows_the_grants_of_a_publisher_in_the_other_mesh(home):
         farm, _ = peered(hosts, "--keep", "acme/**")
         pump = hosts.join(farm, "pump", grants=("--publish", "acme/a"))
         publish_after_changes(farm, pump, ["acme/a", "acme/b", None, "acme/c"])
+
+
+def a_narrowed_member_stops_reading_from_the_other_mesh(home):
+    with Hosts(home) as hosts:
+        farm, city = peered(hosts, keeper="farm")
+        app = hosts.join(city, "app", grants=("--subscribe", "acme/**"))
+        farm.say("pub", "acme/a", "one")
+        await_export(app, "acme/**", 0, "one")
+        with cli.Program(app.home, "sub", "acme/**", "--from", "start") as reader, \
+                cli.Program(app.home, "sub", "acme/**", "--group", "g") as member:
+            assert reader.line(30) == member.line(30) == "one"
+            city.say("set", app.name, "--subscribe", "acme/public")
+            assert member.proc.wait(30 * cli.SLOW) == 5, member.errors()
+            cli.wait_until(lambda: "--subscribe that covers" in reader.errors(), 30, "the reader is refused")
+            farm.say("pub", "acme/a", "two")
+            city.say("set", app.name, "--subscribe", "acme/**")
+            assert reader.line(60) == "two"
 
 
 def a_peer_has_groups_of_its_own_and_loses_them_with_its_grant(home):
@@ -133,9 +151,41 @@ def a_narrowed_peering_ends_a_forwarded_connection(home):
         assert is_reset(server) and is_reset(client)
 
 
+def a_leaf_and_a_program_stay_connected_to_the_other_mesh_across_renewals(home):
+    """A node with a derived ticket stands in for the program, and the test renews that as the library would."""
+    backend, port, other_port = Backend(), free_address(), free_address()
+    with Hosts(home) as hosts:
+        farm, city = peered(hosts, words=("--ticket-life", f"{8 * cli.SLOW}s"))
+        db = hosts.join(farm, "db", "--expose", f"pg={backend.address}", "--allow", "pg=city.app", "--allow", "pg=city.sensor")
+        app, program = hosts.join(city, "app"), hosts.new()
+        leaf = join_leaf(hosts, city, words=("--forward", f"{other_port}=farm.db/pg"))
+        words = "node", "--mesh", "city", "--type", "program", "--data-dir", program.data_dir, *LOOPBACK
+        program.start(*words).program.end()
+        (program.data_dir / "network").unlink(missing_ok=True)
+        admit = "call", "admit_program", f"id={program.id}"
+        first = json.loads(app.say(*admit))
+        (home / "ticket").write_text(first["ticket"])
+        program.start(*words, "--leaf", "--ticket", home / "ticket", "--authority", first["authority"], "--seed", first["seed"],
+                      "--forward", f"{port}=farm.db/pg")
+        tickets = [first["ticket"]]
+
+        def renewals():
+            if (ticket := json.loads(app.say(*admit))["ticket"]) != tickets[-1]:
+                tickets.append(ticket)
+                program.say("call", "admit", f"ticket={ticket}")
+            return len(tickets)
+
+        for host in leaf, program:
+            cli.wait_until(lambda: renewals() and host.run("request", db.name, "hello")[0] == 0, 60, "the other mesh is reached")
+        pairs, before = [backend.pair(port), backend.pair(other_port)], len(tickets)
+        cli.wait_until(lambda: renewals() > before + 4, 60, "the tickets that they began with have expired", look_ms=200)
+        assert all(carries(*pair) for pair in pairs)
+
+
 if __name__ == "__main__":
     sys.exit(cli.main([what_is_away_in_the_other_mesh_counts_only_for_the_shared_tenant,
                        a_hub_keeps_the_tenant_that_it_is_granted, copies_in_a_mesh_that_only_keeps_are_read_back,
-                       a_keeper_follows_the_grants_of_a_publisher_in_the_other_mesh,
+                       a_keeper_follows_the_grants_of_a_publisher_in_the_other_mesh, a_narrowed_member_stops_reading_from_the_other_mesh,
                        a_peer_has_groups_of_its_own_and_loses_them_with_its_grant, a_group_takes_only_what_the_peering_lets_in,
-                       a_peer_reaches_neither_a_third_mesh_nor_its_groups, a_narrowed_peering_ends_a_forwarded_connection]))
+                       a_peer_reaches_neither_a_third_mesh_nor_its_groups, a_narrowed_peering_ends_a_forwarded_connection,
+                       a_leaf_and_a_program_stay_connected_to_the_other_mesh_across_renewals]))

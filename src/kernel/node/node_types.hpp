@@ -103,11 +103,12 @@ struct MeshConfig {
 
 struct Judgement {
     PeerRole standing = PeerRole::outsider;
-    std::string why{};        // The reason for a refusal, for the local log.
-    std::string words{};      // The reason that is sent to the outsider.
-    bool is_busy = false;     // The peer exceeded its hello rate and was not checked.
-    base::Bytes detail{};     // Sent to the outsider as wire::Refused::detail.
-    bool got_ticket = false;  // `detail` grants the outsider a ticket.
+    std::string why{};         // The reason for a refusal, for the local log.
+    std::string words{};       // The reason that is sent to the outsider.
+    bool is_busy = false;      // The peer exceeded its hello rate and was not checked.
+    base::Bytes detail{};      // Sent to the outsider as wire::Refused::detail.
+    bool got_ticket = false;   // `detail` grants the outsider a ticket.
+    bool is_narrowed = false;  // The peer has lost a right since its other sessions began, so these must end.
 };
 enum class Caller : std::uint8_t { us, them };  // Who dialled.
 

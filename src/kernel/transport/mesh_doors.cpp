@@ -50,12 +50,16 @@ void MeshSessions::close_sessions(const std::optional<base::EndpointId>& peer, b
     if (!peer)
         for (const auto& [connection, session] : sessions_)
             ended.push_back(connection);
-    for (const auto connection : ended) {
-        ++counters_.closed_by_admission;
-        sessions_.at(connection).refused = peer.has_value();
-        endpoint_.close(connection, kCloseRefused, wire::kDenialText, now);
-        end_session(connection, "not admitted any more", now, out);
-    }
+    for (const auto connection : ended)
+        close_unadmitted(connection, peer.has_value(), now, out);
+}
+
+void MeshSessions::close_unadmitted(quic::ConnectionRef connection, bool is_refused, base::TimePoint now,
+                                    SessionEffects& out) {
+    ++counters_.closed_by_admission;
+    sessions_.at(connection).refused = is_refused;
+    endpoint_.close(connection, kCloseRefused, wire::kDenialText, now);
+    end_session(connection, "not admitted any more", now, out);
 }
 
 void MeshSessions::give_up(const base::EndpointId& peer, base::TimePoint now, SessionEffects& out) {

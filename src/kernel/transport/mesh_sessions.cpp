@@ -156,6 +156,18 @@ void MeshSessions::on_hello(quic::ConnectionRef connection, quic::StreamRef stre
         return turn_away(connection, stream, {wire::RefusalCode::busy, "too many sessions"}, now, out);
     }
     auto judgement = policy_.judge(session.peer, hello, caller, now);
+    std::vector<quic::ConnectionRef> earlier;
+    if (judgement.is_narrowed) earlier = sessions_with(session.peer);
+    std::erase_if(earlier, [&](quic::ConnectionRef other) { return !sessions_.at(other).greeted; });
+    answer_hello({connection, stream, hello, span}, std::move(judgement), to_go, now, out);
+    for (const quic::ConnectionRef other : earlier)
+        if (sessions_.contains(other)) close_unadmitted(other, true, now, out);
+}
+
+void MeshSessions::answer_hello(const Greeting& greeting, node::Judgement judgement,
+                                std::optional<quic::ConnectionRef> to_go, base::TimePoint now, SessionEffects& out) {
+    const auto& [connection, stream, hello, span] = greeting;
+    const Session& session = sessions_.at(connection);
     if (judgement.is_busy) {
         span.fail("busy");
         return turn_away(connection, stream, {wire::RefusalCode::busy, "too many hellos"}, now, out);

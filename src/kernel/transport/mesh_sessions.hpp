@@ -203,6 +203,16 @@ private:
     void refuse(quic::ConnectionRef connection, quic::StreamRef stream, const wire::Refused& refusal);
     void turn_away(quic::ConnectionRef connection, quic::StreamRef stream, const wire::Refused& refusal,
                    base::TimePoint now, SessionEffects& out);
+    struct Greeting {
+        quic::ConnectionRef connection;
+        quic::StreamRef stream;
+        const wire::Hello& hello;
+        telemetry::OpenSpan& span;
+    };
+    // `to_go` is the session that makes room for this one.
+    void answer_hello(const Greeting& greeting, node::Judgement judgement, std::optional<quic::ConnectionRef> to_go,
+                      base::TimePoint now, SessionEffects& out);
+    void close_unadmitted(quic::ConnectionRef connection, bool is_refused, base::TimePoint now, SessionEffects& out);
     void welcome(quic::ConnectionRef connection, quic::StreamRef stream, const wire::Hello& hello, PeerRole standing,
                  telemetry::OpenSpan& span, base::TimePoint now, SessionEffects& out);
     // Chooses an incoming session to evict from the full table, if any qualifies.

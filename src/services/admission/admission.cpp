@@ -254,6 +254,39 @@ void Admission::put_out(const admission::Holder& holder, std::string_view why) {
     if (holder.use == admission::Use::member) cut_off(holder.id);
 }
 
+bool Admission::holds(const base::EndpointId& peer, base::ByteView ticket) const {
+    return std::ranges::equal(ticket, ticket_of(peer));
+}
+
+// A ticket that takes a right away can come before the record that voids the one before, which then finds no holder to
+// expel. So the peer's sessions end as soon as its grant rests on such a ticket, even if it is refused otherwise.
+bool Admission::narrows(const base::EndpointId& peer, base::ByteView ticket) const {
+    if (!state_.closed() || holds(peer, ticket)) return false;
+    const auto before = wire::read_ticket(ticket_of(peer)), after = wire::read_ticket(ticket);
+    return before && after && wire::is_behind(before->value, after->value) &&
+           !wire::check_within(before->value.rights(), after->value.rights());
+}
+
+bool Admission::admits(const base::EndpointId& author, const wire::Digest& digest, base::TimePoint now) {
+    const bool is_narrowed = narrows(author, digest.ticket), is_admitted = state_.admits(author, digest, now);
+    if (is_narrowed && holds(author, digest.ticket)) work_.tell(node::CloseSessions{author});
+    return is_admitted;
+}
+
+void Admission::take_shown_ticket(const node::Peer& peer, base::ByteView ticket) {
+    admission::Gatekeeper& gatekeeper = present().gatekeeper();
+    const auto use = peer.standing == node::PeerRole::member ? admission::Use::member : admission::Use::visitor;
+    const admission::HolderEntry* holder = gatekeeper.holders().find({peer.id, use});
+    const auto shown = wire::read_ticket(ticket);
+    if (holder == nullptr || !shown) return;
+    if (use == admission::Use::visitor && gatekeeper.peering(holder->mesh) == nullptr) return;
+    if (use == admission::Use::member && shown->value.is_for_leaf() && !holder->grant.is_leaf) return;
+    const admission::HolderEntry before = *holder;
+    const bool is_narrowed = narrows(peer.id, ticket);
+    (void)gatekeeper.judge({peer.id, use, before.type, ticket, before.mesh}, kernel_.now(), state_.wall(kernel_.now()));
+    if (is_narrowed && holds(peer.id, ticket)) work_.tell(node::CloseSessions{peer.id});
+}
+
 // Remembers the peer's address, because it may have renewed its ticket while this node was suspended.
 void Admission::expel_expired(const admission::Holder& holder) {
     const directory::Entry* entry = holder.use == admission::Use::member ? directory_.find(holder.id) : nullptr;
@@ -376,10 +409,12 @@ node::Judgement Admission::greet(const base::EndpointId& peer, const wire::Hello
     const bool may_ask =
         caller == node::Caller::them && hello.mesh == config_.mesh && state_.closed() && second_chance_;
     const bool applies = may_ask && !hello.ticket.empty() && hello.ticket.front() == wire::kApplicationKind;
+    const bool is_narrowed = narrows(peer, hello.ticket);
     node::Judgement judgement =
         applies ? node::Judgement{node::PeerRole::outsider, peer.short_hex() + " shows an invalid token",
                                   std::string(admission::kDenialText)}
                 : state_.greet(peer, hello, caller, kernel_.now());
+    judgement.is_narrowed = is_narrowed && holds(peer, hello.ticket);
     if (judgement.standing != node::PeerRole::outsider) {
         state_.learn_mesh(peer, hello.mesh);
     } else if (const auto answer = may_ask ? second_chance_(peer, hello.ticket) : std::nullopt) {

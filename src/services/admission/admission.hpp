@@ -64,6 +64,8 @@ public:
     // Like Gatekeeper::take_record(). If `learned` is set, the record is restored from before a restart, and is not
     // new.
     base::Result<bool> take_record(base::ByteView envelope, std::optional<base::WallTime> learned = {});
+    // Takes the new ticket of a connected peer. If that is denied, the earlier grant stays until it expires.
+    void take_shown_ticket(const node::Peer& peer, base::ByteView ticket);
     // `listener` is called for each new record, in a later step.
     void on_record(std::function<void(const wire::SignedRecord&)> listener) {
         record_listeners_.push_back(std::move(listener));
@@ -141,9 +143,7 @@ private:
     }
 
     // Implements node::Gate.
-    bool admits(const base::EndpointId& author, const wire::Digest& digest, base::TimePoint now) override {
-        return state_.admits(author, digest, now);
-    }
+    bool admits(const base::EndpointId& author, const wire::Digest& digest, base::TimePoint now) override;
     [[nodiscard]] base::Result<std::string> full_name(std::string_view name) const override {
         return names_.full_name(name);
     }
@@ -168,6 +168,8 @@ private:
     void carry_out(admission::Effects& effects);
     base::Status set_policy(admission::Policy policy);
     void put_out(const admission::Holder& holder, std::string_view why);
+    [[nodiscard]] bool holds(const base::EndpointId& peer, base::ByteView ticket) const;
+    [[nodiscard]] bool narrows(const base::EndpointId& peer, base::ByteView ticket) const;
     void expel_expired(const admission::Holder& holder);
     void expel_unadmitted();
     void take_successor();

@@ -39,11 +39,28 @@ Renewal::Renewal(const node::Context& context, node::Overlay& overlay, Admission
     : kernel_(context.kernel),
       work_(context.work),
       rng_(context.rng),
+      contacts_(context.contacts),
+      is_leaf_(context.config.is_leaf),
       overlay_(overlay),
       admission_(admission),
       issuing_(issuing),
       report_(std::move(report)) {
-    admission.on_change([this] { plan(); });
+    admission.on_change([this] { plan(), show_ticket(); });
+}
+
+// A leaf and its parent get each other's digests.
+void Renewal::show_ticket() {
+    const base::Bytes& own = admission_.own_ticket();
+    if (std::exchange(shown_, own) == own) return;
+    const std::vector<base::EndpointId> neighbors = kernel_.mesh_neighbors();
+    for (const auto& [peer, sessions] : without_digest_) {
+        const auto& [id, standing] = peer;
+        const node::Contact* contact = contacts_.find(id);
+        if ((contact != nullptr && contact->is_attached()) || std::ranges::count(neighbors, id) > 0) continue;
+        work_.tell(node::BeginExchange{
+            work_.next_exchange(), id, wire::admission_frame(wire::ShowTicket{own}), node::Last::yes,
+            standing == node::PeerRole::host ? node::SessionChoice::dial : node::SessionChoice::existing});
+    }
 }
 
 void Renewal::plan() {
@@ -65,8 +82,6 @@ void Renewal::plan() {
             backoff_ = {};
             look_after(is_first && !is_due() ? kRenewalBackoffMin : kAfterRefusal);
         }
-        for (const auto& [host, sessions] : hosts_)
-            work_.tell(node::BeginExchange{work_.next_exchange(), host, wire::admission_frame(wire::ShowTicket{own})});
     }
     watch_issuers();
 }
@@ -179,27 +194,20 @@ void Renewal::on_frame(const node::Peer& from, node::ExchangeId exchange, wire::
         answer != nullptr && exchange.is_ours())
         return plan_ ? take(std::move(*answer)) : void();
     const auto* shown = message ? std::get_if<wire::ShowTicket>(&*message) : nullptr;
-    if (shown != nullptr) take_visitors_ticket(from.id, shown->ticket);
+    if (shown != nullptr) admission_.take_shown_ticket(from, shown->ticket);
     work.tell(node::EndExchange{exchange, shown != nullptr ? node::EndCause::finished : node::EndCause::refused});
 }
 
-// If the new ticket is denied, the earlier grant stays until it expires.
-void Renewal::take_visitors_ticket(const base::EndpointId& peer, base::ByteView ticket) {
-    admission::Gatekeeper& gatekeeper = admission_.state().gatekeeper();
-    const admission::HolderEntry* holder = gatekeeper.holders().find({peer, admission::Use::visitor});
-    if (holder == nullptr || gatekeeper.peering(holder->mesh) == nullptr) return;
-    const admission::HolderEntry before = *holder;
-    (void)gatekeeper.judge({peer, admission::Use::visitor, before.type, ticket, before.mesh}, kernel_.now(), wall());
-}
-
 void Renewal::on_peer_up(const node::Peer& peer, base::TimePoint, node::Work&) {
-    if (peer.standing == node::PeerRole::host) ++hosts_[peer.id];
+    if (peer.standing == node::PeerRole::host ||
+        (peer.standing == node::PeerRole::member && (is_leaf_ || peer.is_leaf)))
+        ++without_digest_[{peer.id, peer.standing}];
     if (peer.standing == node::PeerRole::member) hints_.clear();  // The member has accepted our ticket.
 }
 
 void Renewal::on_peer_down(const base::EndpointId& peer, node::PeerRole standing) {
-    const auto found = standing == node::PeerRole::host ? hosts_.find(peer) : hosts_.end();
-    if (found != hosts_.end() && --found->second == 0) hosts_.erase(found);
+    const auto found = without_digest_.find({peer, standing});
+    if (found != without_digest_.end() && --found->second == 0) without_digest_.erase(found);
 }
 
 void Renewal::watch_issuers() {

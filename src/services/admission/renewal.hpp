@@ -9,12 +9,13 @@
 //     minutes. An issuer's own ticket needs no renewal.
 //  3. A node that has no neighbours, or whose ticket has expired, dials the issuers that it knows or was referred to,
 //     one at a time, at least every 30 s. A node that was removed tries only its seeds.
-//  4. The new ticket is sent to members in a digest, and to other meshes on their open sessions. No connection is
-//     closed.
+//  4. Any new ticket, also a program's, is sent to members in a digest. It is shown on the open sessions to other
+//     meshes, and on those between a leaf and others than its parent, which get no digests. No connection is closed.
 //  5. The node reports it when its directory has had no issuer for kIssuerMissedAfter.
 
 #include <map>
 #include <optional>
+#include <utility>
 #include <vector>
 
 #include "services/admission/admission.hpp"
@@ -42,7 +43,7 @@ private:
         base::Duration backoff_max{};
     };
 
-    void on_start() override { plan(); }
+    void on_start() override { plan(), show_ticket(); }
     void on_deadline(base::Now now, node::Work& work) override;
     [[nodiscard]] std::optional<base::TimePoint> next_deadline() const override;
     void on_peer_up(const node::Peer& peer, base::TimePoint now, node::Work& work) override;
@@ -55,17 +56,19 @@ private:
 
     [[nodiscard]] base::WallTime wall() const { return admission_.state().estimate(kernel_.now()); }
     void plan();
+    void show_ticket();
     void look_after(base::Duration pause);
     void look();
     void ask();
     void knock();
     void take(wire::TicketAnswer answer);
-    void take_visitors_ticket(const base::EndpointId& peer, base::ByteView ticket);
     void watch_issuers();
 
     node::Kernel& kernel_;
     node::Work& work_;
     base::Rng& rng_;
+    const node::Contacts& contacts_;
+    bool is_leaf_;
     node::Overlay& overlay_;
     Admission& admission_;
     Issuing& issuing_;
@@ -78,8 +81,10 @@ private:
     std::size_t knocks_ = 0;
     std::vector<wire::EndpointAddr> hints_;  // Issuers that a refusal has named.
     std::optional<wire::TicketAnswer> refusal_;
-    std::map<base::EndpointId, std::size_t> hosts_;  // For each peer in another mesh, the sessions dialled to it.
-    std::optional<base::TimePoint> report_at_;       // When to report that no issuer is present.
+    // How many sessions there are with each peer of rule 4, and with a leaf's parent or a parent's leaves.
+    std::map<std::pair<base::EndpointId, node::PeerRole>, std::size_t> without_digest_;
+    base::Bytes shown_;
+    std::optional<base::TimePoint> report_at_;  // When to report that no issuer is present.
     bool has_reported_ = false;
 };
 

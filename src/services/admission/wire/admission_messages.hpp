@@ -49,7 +49,7 @@ struct TicketAnswer {
     friend bool operator==(const TicketAnswer&, const TicketAnswer&) = default;
 };
 
-// Presents a visitor's renewed ticket, so that its session survives the old ticket's expiry. There is no reply.
+// Presents a renewed ticket, so that the sender's sessions survive the old ticket's expiry. There is no reply.
 struct ShowTicket {
     base::Bytes ticket;
     friend bool operator==(const ShowTicket&, const ShowTicket&) = default;
