@@ -2,6 +2,7 @@
 """Two closed meshes that share one tenant: what the exit code of an export means, and what ends when the peering is narrowed."""
 
 import json
+import signal
 import sys
 
 import cli_support as cli
@@ -181,6 +182,37 @@ def a_leaf_and_a_program_stay_connected_to_the_other_mesh_across_renewals(home):
         cli.wait_until(lambda: renewals() > before + 4, 60, "the tickets that they began with have expired", look_ms=200)
         assert all(carries(*pair) for pair in pairs)
 
+        # The program shows its new ticket before the other mesh has the record of the change.
+        farm.program.proc.send_signal(signal.SIGSTOP)
+        try:
+            city.say("set", app.name, "--type", "guest")
+            cli.wait_until(lambda: ".guest." in app.ask("status")["name"], 20, "its node has the new type")
+            renewals()
+        finally:
+            farm.program.proc.send_signal(signal.SIGCONT)
+
+        def is_cut_off():
+            try:
+                return renewals() and not carries(*pairs[0])
+            except ConnectionError:
+                return True
+
+        cli.wait_until(is_cut_off, 20, "the program is cut off", look_ms=200)
+
+
+def a_connection_to_a_removed_node_of_the_other_mesh_is_reset(home):
+    backend, port = Backend(), free_address()
+    with Hosts(home) as hosts:
+        farm, city = peered(hosts)
+        db = hosts.join(farm, "db", "--expose", f"pg={backend.address}", "--allow", "pg=city.app")
+        app = hosts.join(city, "app", "--forward", f"{port}=farm.db/pg")
+        cli.wait_until(lambda: app.run("request", db.name, "hello")[0] == 0, 60, "the other mesh is reached")
+        client, server = backend.pair(port)
+        farm.say("set", db.name, "--name", "renamed")
+        assert carries(client, server)
+        farm.say("remove", db.name)
+        assert is_reset(client)
+
 
 if __name__ == "__main__":
     sys.exit(cli.main([what_is_away_in_the_other_mesh_counts_only_for_the_shared_tenant,
@@ -188,4 +220,5 @@ if __name__ == "__main__":
                        a_keeper_follows_the_grants_of_a_publisher_in_the_other_mesh, a_narrowed_member_stops_reading_from_the_other_mesh,
                        a_peer_has_groups_of_its_own_and_loses_them_with_its_grant, a_group_takes_only_what_the_peering_lets_in,
                        a_peer_reaches_neither_a_third_mesh_nor_its_groups, a_narrowed_peering_ends_a_forwarded_connection,
-                       a_leaf_and_a_program_stay_connected_to_the_other_mesh_across_renewals]))
+                       a_leaf_and_a_program_stay_connected_to_the_other_mesh_across_renewals,
+                       a_connection_to_a_removed_node_of_the_other_mesh_is_reset]))

@@ -111,12 +111,14 @@ void Admission::on_link_gone(const base::EndpointId& peer) {
 
 void Admission::on_peer_up(const node::Peer& peer, base::TimePoint, node::Work&) {
     state_.session_began(peer.id, peer.standing);
+    if (peer.standing == node::PeerRole::host) ++hosts_[peer.id].sessions;
     if (!state_.closed() || peer.standing != node::PeerRole::member || peer.is_leaf) return;
     acquaint(peer.id);
 }
 
 void Admission::on_peer_down(const base::EndpointId& peer, node::PeerRole standing) {
     state_.session_ended(peer, standing);
+    if (standing == node::PeerRole::host && --hosts_[peer].sessions <= 0) hosts_.erase(peer);
     if (!overlay_.gossip().wants(peer)) on_link_gone(peer);
 }
 
@@ -177,6 +179,7 @@ void Admission::on_record_taken(base::ByteView envelope) {
     const auto record = wire::read_record(envelope);
     for (const auto& listener : record_listeners_)
         listener(*record);
+    close_removed_hosts(*record);
     if (std::holds_alternative<wire::Removal>(record->value.content)) return take_successor();
     const auto* revocation = std::get_if<wire::IssuerRevocation>(&record->value.content);
     if (revocation != nullptr && is_banned(revocation->issuer)) overlay_.drop_seed(revocation->issuer);
@@ -252,39 +255,6 @@ void Admission::put_out(const admission::Holder& holder, std::string_view why) {
     report_(AdmissionNews{AdmissionEvent::put_out, holder.id, std::string(why)});
     work_.tell(node::CloseSessions{holder.id});
     if (holder.use == admission::Use::member) cut_off(holder.id);
-}
-
-bool Admission::holds(const base::EndpointId& peer, base::ByteView ticket) const {
-    return std::ranges::equal(ticket, ticket_of(peer));
-}
-
-// A ticket that takes a right away can come before the record that voids the one before, which then finds no holder to
-// expel. So the peer's sessions end as soon as its grant rests on such a ticket, even if it is refused otherwise.
-bool Admission::narrows(const base::EndpointId& peer, base::ByteView ticket) const {
-    if (!state_.closed() || holds(peer, ticket)) return false;
-    const auto before = wire::read_ticket(ticket_of(peer)), after = wire::read_ticket(ticket);
-    return before && after && wire::is_behind(before->value, after->value) &&
-           !wire::check_within(before->value.rights(), after->value.rights());
-}
-
-bool Admission::admits(const base::EndpointId& author, const wire::Digest& digest, base::TimePoint now) {
-    const bool is_narrowed = narrows(author, digest.ticket), is_admitted = state_.admits(author, digest, now);
-    if (is_narrowed && holds(author, digest.ticket)) work_.tell(node::CloseSessions{author});
-    return is_admitted;
-}
-
-void Admission::take_shown_ticket(const node::Peer& peer, base::ByteView ticket) {
-    admission::Gatekeeper& gatekeeper = present().gatekeeper();
-    const auto use = peer.standing == node::PeerRole::member ? admission::Use::member : admission::Use::visitor;
-    const admission::HolderEntry* holder = gatekeeper.holders().find({peer.id, use});
-    const auto shown = wire::read_ticket(ticket);
-    if (holder == nullptr || !shown) return;
-    if (use == admission::Use::visitor && gatekeeper.peering(holder->mesh) == nullptr) return;
-    if (use == admission::Use::member && shown->value.is_for_leaf() && !holder->grant.is_leaf) return;
-    const admission::HolderEntry before = *holder;
-    const bool is_narrowed = narrows(peer.id, ticket);
-    (void)gatekeeper.judge({peer.id, use, before.type, ticket, before.mesh}, kernel_.now(), state_.wall(kernel_.now()));
-    if (is_narrowed && holds(peer.id, ticket)) work_.tell(node::CloseSessions{peer.id});
 }
 
 // Remembers the peer's address, because it may have renewed its ticket while this node was suspended.
@@ -414,6 +384,7 @@ node::Judgement Admission::greet(const base::EndpointId& peer, const wire::Hello
         applies ? node::Judgement{node::PeerRole::outsider, peer.short_hex() + " shows an invalid token",
                                   std::string(admission::kDenialText)}
                 : state_.greet(peer, hello, caller, kernel_.now());
+    if (judgement.standing == node::PeerRole::host) hosts_[peer].ticket = hello.ticket;
     judgement.is_narrowed = is_narrowed && holds(peer, hello.ticket);
     if (judgement.standing != node::PeerRole::outsider) {
         state_.learn_mesh(peer, hello.mesh);

@@ -129,6 +129,11 @@ private:
         base::TimePoint told;
     };
 
+    struct Host {
+        base::Bytes ticket;  // Of its last hello.
+        int sessions = 0;
+    };
+
     // Implements node::Service.
     void on_start() override { state_.start(kernel_.now()); }
     void on_deadline(base::Now now, node::Work&) override { state_.on_deadline(now, wanted_); }
@@ -170,6 +175,7 @@ private:
     void put_out(const admission::Holder& holder, std::string_view why);
     [[nodiscard]] bool holds(const base::EndpointId& peer, base::ByteView ticket) const;
     [[nodiscard]] bool narrows(const base::EndpointId& peer, base::ByteView ticket) const;
+    void close_removed_hosts(const wire::SignedRecord& record);
     void expel_expired(const admission::Holder& holder);
     void expel_unadmitted();
     void take_successor();
@@ -194,6 +200,7 @@ private:
     std::vector<std::function<void(const wire::SignedRecord&)>> record_listeners_;
     SecondChance second_chance_;
     std::map<base::EndpointId, Denial> denials_;  // The most recent denials; at most kDenialsKept.
+    std::map<base::EndpointId, Host> hosts_;      // The nodes of other meshes that this one has dialled.
     base::TokenBucket denials_told_, refusals_told_;
 };
 
