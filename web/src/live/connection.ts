@@ -84,8 +84,8 @@ export class Connection {
 
   // Since the server's last word. A browser may hold back the timers of a page that nobody sees, and the monotonic clock
   // may stand still while the machine sleeps.
-  silenceMs(): number {
-    return Math.max(performance.now() - this.heardAt.monotonic, Date.now() - this.heardAt.wall);
+  silenceMs(nowMs = Date.now()): number {
+    return Math.max(performance.now() - this.heardAt.monotonic, nowMs - this.heardAt.wall);
   }
 
   private async load(): Promise<void> {

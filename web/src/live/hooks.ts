@@ -1,7 +1,7 @@
 // The store in React. Pages of text are drawn at most four times a second, which is as fast as anybody reads; the
 // topology subscribes to the store itself and draws every frame that changed.
 
-import { createContext, useCallback, useContext, useEffect, useRef, useState, useSyncExternalStore } from 'react';
+import { createContext, useCallback, useContext, useRef, useSyncExternalStore } from 'react';
 import { Connection, type LinkState } from './connection';
 import { WorldStore } from './store';
 
@@ -77,18 +77,31 @@ export function useLinkState(): LinkState {
 // Whether what is shown is of now, and how old the server's last word is.
 export function useFreshness(): { live: boolean; silenceMs: number } {
   const { connection } = useLive();
-  useSeconds();
+  const now = useSeconds();
   const live = useLinkState().kind === 'live';
-  const silenceMs = connection.silenceMs();
+  const silenceMs = connection.silenceMs(now);
   return { live: live && silenceMs < FRESH_MS, silenceMs };
+}
+
+// One clock for the whole page, so that its parts turn stale together.
+const clock = { now: Date.now(), timer: 0, listeners: new Set<() => void>() };
+
+function subscribeToClock(listener: () => void): () => void {
+  if (clock.listeners.size === 0) {
+    clock.now = Date.now();
+    clock.timer = window.setInterval(() => {
+      clock.now = Date.now();
+      for (const each of clock.listeners) each();
+    }, 1000);
+  }
+  clock.listeners.add(listener);
+  return () => {
+    clock.listeners.delete(listener);
+    if (clock.listeners.size === 0) window.clearInterval(clock.timer);
+  };
 }
 
 // The time, every second: ages grow although nothing comes.
 export function useSeconds(): number {
-  const [now, setNow] = useState(() => Date.now());
-  useEffect(() => {
-    const timer = window.setInterval(() => setNow(Date.now()), 1000);
-    return () => window.clearInterval(timer);
-  }, []);
-  return now;
+  return useSyncExternalStore(subscribeToClock, () => clock.now);
 }
