@@ -107,7 +107,25 @@ def a_keeper_that_is_not_its_parent_follows_a_leafs_grants(home):
         publish_after_changes(hub, leaf, ["acme/a", "acme/b", "beta/a", None, "acme/a"])
 
 
+def a_new_keeper_finds_a_leaf_that_has_moved_to_a_parent_without_grants(home):
+    """The parent advertises the tenant already, so its holdings stay the same when the leaf comes."""
+    with Hosts(home) as hosts:
+        hub = hosts.init("farm", "--no-keep")
+        parent = hosts.join(hub, "gateway", grants=("--publish", "acme/old"))
+        parent.say("pub", "acme/old", "own", "--copies", "0")
+        hub.say("set", parent.name, "--no-topics")
+        leaf = join_leaf(hosts, hub, "--publish", "acme/a")
+        cli.wait_until(lambda: parent.id in leaf.known(), 20, "the leaf knows the other parent")
+        leaf.program.end()
+        keeper = hosts.join(hub, "keeper", "--keep", "**", grants=("--keep", "**"))
+        keeper.run("groups")  # It returns when the keeper has found its mesh, and so has passed over the parent.
+        hub.program.end()
+        leaf.start("node")
+        cli.wait_until(lambda: leaves_of(parent).get(leaf.id, {}).get("parent") == parent.name, 60, "the leaf has moved")
+        leaf.say("pub", "acme/a", "kept", "--copies", "1", "--timeout", f"{20 * cli.SLOW}s")
+
+
 if __name__ == "__main__":
     sys.exit(cli.main([a_leaf_is_listed_reached_changed_and_removed, what_a_leaf_cannot_be_is_refused_in_words, members_come_in_pages,
                        a_cloned_leaf_is_reported, a_parent_without_room_refers_the_others_to_its_leaves,
-                       a_keeper_that_is_not_its_parent_follows_a_leafs_grants]))
+                       a_keeper_that_is_not_its_parent_follows_a_leafs_grants, a_new_keeper_finds_a_leaf_that_has_moved_to_a_parent_without_grants]))

@@ -42,6 +42,7 @@ struct HolderInfo {
     bool is_attached = false;   // This node's leaf or its parent, so a link to it needs no connection.
     std::string type{};         // Set for a leaf.
     std::optional<base::EndpointId> remote_parent{};  // For a leaf in another mesh: the holder that refers to it.
+    bool has_leaves = false;  // It may refer to them without a grant of its own, so a reader must look at it again.
     friend bool operator==(const HolderInfo&, const HolderInfo&) = default;
 };
 

@@ -231,7 +231,9 @@ void Topics::on_member(const base::EndpointId& id) {
         is_leaf() ? is_parent(id) : std::ranges::count(context_.config.seeds, id, &wire::EndpointAddr::id) > 0;
     const wire::Holdings holdings = granted_holdings(id, digest);
     const std::uint64_t version = holdings.all().empty() ? 0 : base::siphash({}, digest.ticket);
-    engine_.set_holder({id, holdings, digest.started_unix_ms ^ version, false, is_seed, {}, false, is_parent(id)});
+    topics::HolderInfo holder{id, holdings, digest.started_unix_ms ^ version, false, is_seed, {}, false, is_parent(id)};
+    holder.has_leaves = !digest.leaf_types.empty();
+    engine_.set_holder(holder);
 }
 
 bool Topics::is_parent(const base::EndpointId& peer) const {

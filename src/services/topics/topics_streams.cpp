@@ -45,11 +45,12 @@ void Topics::look_up(LinkId link, const std::string& name, const wire::Patterns&
     });
 }
 
+// A gateway needs no grant to tell of absent keepers, and its holdings do not change when it gets their leaves.
 bool Topics::may_hold(const base::EndpointId& holder, const wire::Digest& digest, std::string_view pattern) {
     const auto has = [&](auto right) {
         return grants_.cover(digest.ticket, holder, right, pattern) != topics::Cover::none;
     };
-    const bool may_refer = !digest.leaf_types.empty() || is_parent(holder);
+    const bool may_refer = !digest.leaf_types.empty() || is_parent(holder) || digest.type == node::kGatewayType;
     return has(wire::TopicRight::publish) || has(wire::TopicRight::keep) || may_refer;
 }
 
