@@ -196,6 +196,9 @@ base::Result<RemovalPlan> plan_revocation(const cli::Parsed& parsed, Respondent&
     for (const std::string& mesh : sorted.void_peerings)
         plan.notes.push_back("the peering with mesh " + mesh +
                              " ends, because the thief has changed it; 'grapevine peer' makes it again");
+    plan.notes.push_back(
+        "nodes that it has admitted and that this node has never seen are not listed, but go too and need new tokens. "
+        "That can be all of its leaves: in 'grapevine members' here they are missing, or have no FIRST SEEN");
     note_strays(members, text_in(known->value, "id"), plan);
     plan.notes.push_back("the removal of " + issuer.both_names() + " is permanent: no token admits its key again");
     auto records = admission::revoke_issuer(authority.key, limits_of(issuer, members, authority.mesh), kept,
