@@ -7,7 +7,7 @@ import sys
 
 import cli_support as cli
 from forward_support import Backend, carries, free_address, is_reset
-from join_support import LOOPBACK, Hosts, join_leaf, publish_after_changes
+from join_support import LOOPBACK, Hosts, join_leaf, meet, publish_after_changes
 
 
 def export(host, pattern):
@@ -211,7 +211,33 @@ def a_connection_to_a_removed_node_of_the_other_mesh_is_reset(home):
         farm.say("set", db.name, "--name", "renamed")
         assert carries(client, server)
         farm.say("remove", db.name)
-        assert is_reset(client)
+        assert is_reset(client) and is_reset(port), "also if the client connects again at once"
+
+
+def a_connection_to_a_node_that_an_issuers_removal_spares_stays(home):
+    backend, ports, authority = Backend(), (free_address(), free_address()), home / "farm.authority"
+    with Hosts(home) as hosts:
+        farm, city = hosts.init("farm", "--type", "gateway", "--authority-file", authority), hosts.init("city", "--type", "gateway")
+        farm.say("peer", city.say("peers", "--card"), "--visit", "*")
+        city.say("peer", farm.say("peers", "--card"), "--visit", "*")
+        serving = "--expose", f"pg={backend.address}", "--allow", "pg=city.app"
+        issuer = hosts.join(farm, "desk", *serving)
+        issuer.say("mesh", "delegate", "--authority", authority)
+        db = hosts.join(issuer, "db", *serving)
+        meet(farm, db)
+        app = hosts.join(city, "app", "--forward", f"{ports[0]}=farm.db/pg", "--forward", f"{ports[1]}=farm.desk/pg")
+        cli.wait_until(lambda: all(app.run("request", one.name, "hello")[0] == 0 for one in (db, issuer)), 60, "both are reached")
+        spared, removed = (backend.pair(port) for port in ports)
+
+        def records():
+            return len(json.loads(app.say("call", "members", "signed=true"))["records"])
+
+        before = records()
+        farm.say("set", db.name, "--name", "renamed")
+        cli.wait_until(lambda: records() > before, 30, "the other mesh has the new ticket")
+        code, _, errors = farm.run("remove", issuer.name, "--authority", authority, "--since", "1h", "--keep", farm.name, "--keep", db.name)
+        assert code == 0 and "has never seen are not listed" in errors, errors
+        assert is_reset(removed[0]) and carries(*spared)
 
 
 if __name__ == "__main__":
@@ -221,4 +247,4 @@ if __name__ == "__main__":
                        a_peer_has_groups_of_its_own_and_loses_them_with_its_grant, a_group_takes_only_what_the_peering_lets_in,
                        a_peer_reaches_neither_a_third_mesh_nor_its_groups, a_narrowed_peering_ends_a_forwarded_connection,
                        a_leaf_and_a_program_stay_connected_to_the_other_mesh_across_renewals,
-                       a_connection_to_a_removed_node_of_the_other_mesh_is_reset]))
+                       a_connection_to_a_removed_node_of_the_other_mesh_is_reset, a_connection_to_a_node_that_an_issuers_removal_spares_stays]))

@@ -179,7 +179,7 @@ void Admission::on_record_taken(base::ByteView envelope) {
     const auto record = wire::read_record(envelope);
     for (const auto& listener : record_listeners_)
         listener(*record);
-    close_removed_hosts(*record);
+    review_hosts(*record);
     if (std::holds_alternative<wire::Removal>(record->value.content)) return take_successor();
     const auto* revocation = std::get_if<wire::IssuerRevocation>(&record->value.content);
     if (revocation != nullptr && is_banned(revocation->issuer)) overlay_.drop_seed(revocation->issuer);
@@ -384,7 +384,9 @@ node::Judgement Admission::greet(const base::EndpointId& peer, const wire::Hello
         applies ? node::Judgement{node::PeerRole::outsider, peer.short_hex() + " shows an invalid token",
                                   std::string(admission::kDenialText)}
                 : state_.greet(peer, hello, caller, kernel_.now());
-    if (judgement.standing == node::PeerRole::host) hosts_[peer].ticket = hello.ticket;
+    if (judgement.standing == node::PeerRole::host && !take_host(peer, hello))
+        return {node::PeerRole::outsider, peer.short_hex() + " was removed from its mesh",
+                std::string(admission::kDenialText)};
     judgement.is_narrowed = is_narrowed && holds(peer, hello.ticket);
     if (judgement.standing != node::PeerRole::outsider) {
         state_.learn_mesh(peer, hello.mesh);

@@ -130,7 +130,8 @@ private:
     };
 
     struct Host {
-        base::Bytes ticket;  // Of its last hello.
+        std::string mesh;
+        base::Bytes ticket;  // Of its last hello, or of a record since.
         int sessions = 0;
     };
 
@@ -175,7 +176,10 @@ private:
     void put_out(const admission::Holder& holder, std::string_view why);
     [[nodiscard]] bool holds(const base::EndpointId& peer, base::ByteView ticket) const;
     [[nodiscard]] bool narrows(const base::EndpointId& peer, base::ByteView ticket) const;
-    void close_removed_hosts(const wire::SignedRecord& record);
+    [[nodiscard]] bool is_removed_host(const base::EndpointId& id, const Host& host) const;
+    // Returns false if it was removed.
+    [[nodiscard]] bool take_host(const base::EndpointId& id, const wire::Hello& hello);
+    void review_hosts(const wire::SignedRecord& record);
     void expel_expired(const admission::Holder& holder);
     void expel_unadmitted();
     void take_successor();

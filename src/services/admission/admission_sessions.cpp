@@ -43,21 +43,46 @@ void Admission::take_shown_ticket(const node::Peer& peer, base::ByteView ticket)
     if (is_narrowed && holds(peer.id, ticket)) work_.tell(node::CloseSessions{peer.id});
 }
 
-// A node that this one has dialled in another mesh holds no grant here. Its hello is not examined, so only a valid
-// ticket of a peered mesh shields it from a removal of its id.
-void Admission::close_removed_hosts(const wire::SignedRecord& record) {
-    if (wire::is_replacement(record)) return;
-    const auto* removal = std::get_if<wire::Removal>(&record.value.content);
-    const auto is_removed_host = [&](const base::EndpointId& id, base::ByteView bytes) {
-        const bool is_named = removal != nullptr && removal->node == id;
-        const auto ticket = wire::read_ticket(bytes);
-        const wire::Peering* with = ticket ? peering(ticket->value.mesh) : nullptr;
-        if (with == nullptr || with->authority != ticket->authority || ticket->value.node != id) return is_named;
-        const auto* voiding = state_.gatekeeper().records().voiding(ticket->authority, ticket->value);
-        return (voiding != nullptr && !wire::is_replacement(*voiding)) || (is_named && !wire::open_ticket(bytes));
+// A node that this one has dialled in a peered mesh holds no grant here, and its name may resolve for a moment after
+// its removal. If it shows no valid ticket of that mesh, any removal of its id counts.
+bool Admission::is_removed_host(const base::EndpointId& id, const Host& host) const {
+    const wire::Peering* with = peering(host.mesh);
+    if (with == nullptr) return false;
+    const admission::Records& records = state_.gatekeeper().records();
+    const auto ticket = wire::read_ticket(host.ticket);
+    const bool is_own = ticket && ticket->value.node == id && ticket->authority == with->authority;
+    if (const auto* voiding = is_own ? records.voiding(ticket->authority, ticket->value) : nullptr;
+        voiding != nullptr && !wire::is_replacement(*voiding))
+        return true;
+    const auto is_final = [&](const admission::KeptRecord* kept) {
+        return kept->record.authority == with->authority && !wire::is_replacement(kept->record);
     };
-    for (const auto& [id, host] : hosts_)
-        if (is_removed_host(id, host.ticket)) work_.tell(node::CloseSessions{id});
+    return std::ranges::any_of(records.removals_of(id), is_final) && !(is_own && wire::open_ticket(host.ticket));
+}
+
+// The mesh that a lookup has named counts before the one that the hello claims.
+bool Admission::take_host(const base::EndpointId& id, const wire::Hello& hello) {
+    const std::string* known = state_.mesh_of(id);
+    Host host{known != nullptr ? *known : hello.mesh, hello.ticket};
+    if (is_removed_host(id, host)) return false;
+    host.sessions = hosts_[id].sessions;
+    hosts_[id] = std::move(host);
+    return true;
+}
+
+// An issuer's revocation spares members by their present tickets, so a host's ticket follows its replacements.
+void Admission::review_hosts(const wire::SignedRecord& record) {
+    if (!wire::is_replacement(record)) {
+        for (const auto& [id, host] : hosts_)
+            if (is_removed_host(id, host)) work_.tell(node::CloseSessions{id});
+        return;
+    }
+    const auto& replacement = std::get<wire::Removal>(record.value.content);
+    const auto host = hosts_.find(replacement.node);
+    if (host == hosts_.end() || replacement.successor.empty()) return;
+    const auto before = wire::read_ticket(host->second.ticket), after = wire::read_ticket(replacement.successor);
+    if (before && after && before->authority == record.authority && wire::is_behind(before->value, after->value))
+        host->second.ticket = replacement.successor;
 }
 
 }  // namespace grapevine::services
