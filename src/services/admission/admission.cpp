@@ -217,9 +217,9 @@ void Admission::carry_out(admission::Effects& effects) {
         std::visit(Overloaded{
                        [&](const admission::Revoked& e) {
                            for (const auto& holder : e.holders)
-                               put_out(holder, "its ticket is revoked");
+                               end_grant(holder, "its ticket is revoked");
                        },
-                       [&](const admission::GrantExpired& e) { expel_expired(e.holder); },
+                       [&](const admission::GrantExpired& e) { end_grant(e.holder, "its ticket has expired"); },
                        [&](const admission::RecordTaken& e) { on_record_taken(e.envelope); },
                        [&](const admission::OwnTicketRestored&) { report_(TicketReplaced{state_.own_ticket()}); },
                        [&](const admission::GrantWithdrawn& e) {
@@ -257,14 +257,16 @@ void Admission::put_out(const admission::Holder& holder, std::string_view why) {
     if (holder.use == admission::Use::member) cut_off(holder.id);
 }
 
-// Remembers the peer's address, because it may have renewed its ticket while this node was suspended.
-void Admission::expel_expired(const admission::Holder& holder) {
+// Expels the holder, and seeks it like a lost member if it may have a later ticket by now. It would not come by itself
+// if this node is a leaf, or was suspended.
+void Admission::end_grant(const admission::Holder& holder, std::string_view why) {
     const directory::Entry* entry = holder.use == admission::Use::member ? directory_.find(holder.id) : nullptr;
     const auto ticket = wire::read_ticket(entry != nullptr ? entry->digest().ticket : base::ByteView());
-    const bool may_renew = entry != nullptr && ticket && ticket->value.issuance;
-    const wire::EndpointAddr addr{holder.id, may_renew ? entry->digest().addrs : std::vector<wire::TransportAddr>()};
-    put_out(holder, "its ticket has expired");
-    if (may_renew) overlay_.remember(addr);
+    const bool may_return = entry != nullptr && ticket && ticket->value.issuance &&
+                            !state_.gatekeeper().records().needs_token(ticket->authority, ticket->value);
+    const wire::EndpointAddr addr{holder.id, may_return ? entry->digest().addrs : std::vector<wire::TransportAddr>()};
+    put_out(holder, why);
+    if (may_return) overlay_.remember(addr);
 }
 
 // Removes the peer from the directory and all closed swarms, and drops its link unless another swarm needs it.

@@ -180,7 +180,7 @@ private:
     // Returns false if it was removed.
     [[nodiscard]] bool take_host(const base::EndpointId& id, const wire::Hello& hello);
     void review_hosts(const wire::SignedRecord& record);
-    void expel_expired(const admission::Holder& holder);
+    void end_grant(const admission::Holder& holder, std::string_view why);
     void expel_unadmitted();
     void take_successor();
     void on_own_ticket_lost(admission::Cause cause);

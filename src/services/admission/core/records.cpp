@@ -146,6 +146,14 @@ const wire::SignedRecord* Records::voiding(const Id& authority, const wire::Admi
     return voiding(authority, wire::read_ticket(ticket.principal->ticket)->value);
 }
 
+bool Records::needs_token(const Id& authority, const wire::AdmissionTicket& ticket) const {
+    const wire::SignedRecord* record = voiding(authority, ticket);
+    if (record == nullptr) return false;
+    const auto* revocation = std::get_if<wire::IssuerRevocation>(&record->value.content);
+    if (revocation == nullptr) return !wire::is_replacement(*record);
+    return !std::ranges::binary_search(revocation->kept, ticket.node, {}, &wire::KeptNode::node);
+}
+
 bool Records::is_revoked(const Id& authority, const Id& issuer) const {
     return std::ranges::any_of(revocations_, [&](const auto& entry) {
         return entry.second.record.authority == authority && revocation_in(entry.second).issuer == issuer;

@@ -56,6 +56,9 @@ public:
     // and of replacements the one with the newest successor.
     [[nodiscard]] const wire::SignedRecord* voiding(const base::EndpointId& authority,
                                                     const wire::AdmissionTicket& ticket) const;
+    // Whether the node needs a new token. It does not if the ticket is only outdated: replaced by a later one, or of a
+    // node that a revocation keeps under another ticket.
+    [[nodiscard]] bool needs_token(const base::EndpointId& authority, const wire::AdmissionTicket& ticket) const;
     [[nodiscard]] bool is_revoked(const base::EndpointId& authority, const base::EndpointId& issuer) const;
     [[nodiscard]] std::vector<const KeptRecord*> removals_of(const base::EndpointId& node) const;
     // Returns null if there is no peering with the mesh, or it has ended.

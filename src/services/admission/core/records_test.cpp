@@ -101,6 +101,8 @@ TEST(Records, AThiefGivesAKeptNodeNeitherOtherRightsNorMoreTime) {
     EXPECT_TRUE(is_void(records, renewed(stolen)));
     EXPECT_TRUE(is_void(records, stolen.admit(testing::id(1), "admin")));
     EXPECT_TRUE(is_void(records, stolen.admit(testing::id(1), "guest", 1s)));
+    EXPECT_FALSE(records.needs_token(testing::authority().id(), stolen.admit(testing::id(1), "admin")));
+    EXPECT_TRUE(records.needs_token(testing::authority().id(), stolen.admit(testing::id(2), "guest")));
 }
 
 TEST(Records, ARemovalOutlastsAHandSignedTicketThatNobodyHasSeen) {
