@@ -8,7 +8,7 @@ import time
 
 import cli_support as cli
 import forward_support as forward
-from join_support import Hosts, join_leaf, meet
+from join_support import Hosts, join_leaf, leaves_of, meet
 
 SHORT = "--ticket-life", f"{8 * cli.SLOW}s"
 
@@ -142,6 +142,43 @@ def the_only_issuer_is_stolen(home):
         hosts.join(db, "job")
 
 
+def a_leaf_of_a_stolen_hub_is_spared_by_its_id(home):
+    with Hosts(home) as hosts:
+        authority = home / "home.authority"
+        hub = hosts.init("home", "--authority-file", authority)
+        desk, db = hosts.join(hub, "desk"), hosts.join(hub, "db")
+        meet(desk, db)
+        honest, thief = join_leaf(hosts, hub), join_leaf(hosts, hub)
+        cli.wait_until(lambda: db.id in honest.known() & thief.known(), 20, "the leaves know another parent")
+        desk.program.end()
+        hub.program.end()
+        cli.wait_until(lambda: len(leaves_of(db)) == 2, 60, "the leaves have moved")
+        desk.start("node")
+        cli.wait_until(lambda: len(leaves_of(desk)) == 2, 60, "the desk knows their parent")
+        desk.say("mesh", "delegate", "--authority", authority)
+        words = "remove", hub.name, "--authority", authority, "--since", "1h", "--keep", desk.name, "--keep", db.name
+        code, _, err = desk.run(*words, "--keep", honest.name)
+        assert code == 2 and "by its id" in err, (code, err)
+        desk.say(*words, "--keep", honest.id)
+        cli.wait_until(lambda: set(leaves_of(desk)) == {honest.id}, 60, "only the honest leaf is left")
+        assert desk.say("request", honest.name, "hello") == "hello"
+
+
+def a_leaf_finds_the_new_issuer_although_it_knew_only_its_former_ticket(home):
+    with Hosts(home) as hosts:
+        authority = home / "home.authority"
+        hub = hosts.init("home", "--authority-file", authority)
+        desk, leaf = hosts.join(hub, "desk"), join_leaf(hosts, hub)
+        cli.wait_until(lambda: desk.id in leaf.known() and desk.run("call", "resolve", f"name={leaf.id}")[0] == 0
+                       and "first_seen_unix_s" in desk.members().get(leaf.id, {}), 20, "they know each other")
+        hub.program.proc.kill()
+        desk.say("mesh", "delegate", "--authority", authority)
+        desk.say("remove", hub.name, "--authority", authority, "--since", "now")
+        (revocation,) = json.loads(desk.say("call", "members", "signed=true"))["records"]
+        leaf.say("call", "record", f"record={revocation['record']}")
+        cli.wait_until(lambda: leaf.id in leaves_of(desk), 60, "the leaf has moved")
+
+
 def a_revocation_gives_no_removal_more_power_than_it_had(home):
     with Hosts(home) as hosts:
         authority = home / "home.authority"
@@ -204,4 +241,5 @@ if __name__ == "__main__":
     sys.exit(cli.main([no_connection_notices_a_renewal, a_laptop_that_slept_is_back_unless_it_was_removed, the_only_issuer_is_stolen,
                        an_issuer_that_has_moved_renews_and_admits, a_removal_that_would_leave_a_way_in_says_so,
                        a_revocation_gives_no_removal_more_power_than_it_had, the_same_token_admits_a_node_again_whose_ticket_has_lapsed,
-                       a_leaf_and_another_member_than_its_parent_stay_connected_across_renewals]))
+                       a_leaf_and_another_member_than_its_parent_stay_connected_across_renewals, a_leaf_of_a_stolen_hub_is_spared_by_its_id,
+                       a_leaf_finds_the_new_issuer_although_it_knew_only_its_former_ticket]))

@@ -57,6 +57,18 @@ base::Result<KnownMember> member_named(Respondent& node, const std::string& name
     return unknown;
 }
 
+// A leaf of another parent is unknown here until it is looked up. Only its id will do for that, because the thief can
+// give its name to another key.
+base::Result<KnownMember> member_to_spare(Respondent& node, const std::string& name) {
+    const bool is_id = base::EndpointId::parse(name).has_value();
+    if (is_id) (void)node.ask(boost::json::serialize(boost::json::object{{"op", "resolve"}, {"name", name}}));
+    auto member = member_named(node, name);
+    if (member ? member->first_seen_unix_s != 0 : member.error().code != base::ErrorCode::not_found) return member;
+    return base::invalid("--keep: this node has never seen " + base::printable(name) +
+                         (is_id ? ", and no parent has it now. Start it, or give it a new token"
+                                : "; name a leaf by its id, which 'grapevine status --json' prints on its host"));
+}
+
 base::Result<std::uint64_t> since_of(const cli::Parsed& parsed) {
     const std::string text = parsed.text("--since");
     const std::uint64_t now_s = wall_now().unix_ms / 1000;
@@ -67,8 +79,7 @@ base::Result<std::uint64_t> since_of(const cli::Parsed& parsed) {
     if (ago) return now_s - static_cast<std::uint64_t>(*ago / std::chrono::seconds(1));
     return base::invalid(
         "--since: is required for an issuer: when its key was stolen, as 2027-01-15T08:00:00Z or as 3d for days ago; "
-        "or "
-        "'now' to keep all that it has admitted");
+        "or 'now' to keep all nodes that this one has seen");
 }
 
 base::Result<RemovalPlan> plan_removal(const host::Authority& authority, const KnownMember& member) {
@@ -138,7 +149,8 @@ wire::IssuerCertificate limits_of(const KnownMember& issuer, const std::vector<K
     return limits;
 }
 
-// Nobody can tell a member that is switched off of a new hub.
+// Nobody can tell a member that is switched off of a new hub. Parents are not asked which leaves are there, because
+// the thief may be one of them, and could stall the removal.
 void note_strays(const std::vector<KnownMember>& members, const std::string& self, RemovalPlan& plan) {
     const auto own = std::ranges::find(members, self, [](const auto& member) { return member.ticket.node.hex(); });
     if (own == members.end()) return;
@@ -149,26 +161,24 @@ void note_strays(const std::vector<KnownMember>& members, const std::string& sel
     if (const auto first = std::ranges::find_if(members, is_stray); first != members.end())
         plan.notes.push_back(std::to_string(std::ranges::count_if(members, is_stray)) + " members, such as " +
                              first->both_names() +
-                             ", were not seen since this node has joined. One that knows no other hub needs "
-                             "'grapevine node --seed' once, with the ticket that 'grapevine status' prints here");
+                             ", have had no contact with this node since it joined. One that has been off all that "
+                             "time, and knows no other hub, needs 'grapevine node --seed' once, with the ticket that "
+                             "'grapevine status' prints here");
 }
 
 base::Result<RemovalPlan> plan_revocation(const cli::Parsed& parsed, Respondent& node, const host::Authority& authority,
                                           const KnownMember& issuer) {
     const auto since = since_of(parsed);
-    const auto known =
-        since ? ask_all_pages(node, {{"op", "members"}, {"signed", true}}) : tl::unexpected(since.error());
-    if (!known) return tl::unexpected(known.error());
-    if (const auto fit = check_witness(known->value, issuer); !fit) return tl::unexpected(fit.error());
+    if (!since) return tl::unexpected(since.error());
     std::set<base::EndpointId> spared;
     for (const std::string& name : parsed.list("--keep")) {
-        const auto member = member_named(node, name);
+        const auto member = member_to_spare(node, name);
         if (!member) return tl::unexpected(member.error());
-        if (member->first_seen_unix_s == 0)
-            return base::invalid("--keep: this node has never seen " + base::printable(name) +
-                                 ", so it needs a new token");
         spared.insert(member->ticket.node);
     }
+    const auto known = ask_all_pages(node, {{"op", "members"}, {"signed", true}});
+    if (!known) return tl::unexpected(known.error());
+    if (const auto fit = check_witness(known->value, issuer); !fit) return tl::unexpected(fit.error());
     const std::vector<KnownMember> members = members_in(known->value);
     SortedRecords sorted = sort_records(known->value, members, issuer.ticket.node, *since);
     std::vector<wire::AdmissionTicket> kept;
@@ -190,7 +200,7 @@ base::Result<RemovalPlan> plan_revocation(const cli::Parsed& parsed, Respondent&
         } else if (wire::rests_on(member.ticket, issuer.ticket.node)) {
             plan.names.push_back(member.name);
             plan.notes.push_back(member.both_names() +
-                                 " was admitted, or got a new right, after --since; --keep spares it");
+                                 " was first seen here, or got a new right, after --since; --keep spares it");
         }
     }
     for (const std::string& mesh : sorted.void_peerings)
@@ -198,7 +208,8 @@ base::Result<RemovalPlan> plan_revocation(const cli::Parsed& parsed, Respondent&
                              " ends, because the thief has changed it; 'grapevine peer' makes it again");
     plan.notes.push_back(
         "nodes that it has admitted and that this node has never seen are not listed, but go too and need new tokens. "
-        "That can be all of its leaves: in 'grapevine members' here they are missing, or have no FIRST SEEN");
+        "That can be all of its leaves: in 'grapevine members' here they are missing, or have no FIRST SEEN. "
+        "--keep with its id spares one that is running");
     note_strays(members, text_in(known->value, "id"), plan);
     plan.notes.push_back("the removal of " + issuer.both_names() + " is permanent: no token admits its key again");
     auto records = admission::revoke_issuer(authority.key, limits_of(issuer, members, authority.mesh), kept,
