@@ -87,6 +87,20 @@ def a_narrowed_member_stops_reading_from_the_other_mesh(home):
             assert reader.line(60) == "two"
 
 
+def the_readers_of_a_removed_node_end(home):
+    with Hosts(home) as hosts:
+        farm, city = peered(hosts, keeper="farm")
+        app = hosts.join(city, "app")
+        farm.say("pub", "acme/a", "one")
+        await_export(app, "acme/**", 0, "one")
+        with cli.Program(app.home, "sub", "acme/**", "--from", "start") as reader, \
+                cli.Program(app.home, "sub", "acme/**", "--group", "g") as member:
+            assert reader.line(30) == member.line(30) == "one"
+            city.say("remove", app.name)
+            for program in reader, member:
+                assert program.proc.wait(30 * cli.SLOW) == 5 and "expelled" in program.errors(), program.errors()
+
+
 def a_peer_has_groups_of_its_own_and_loses_them_with_its_grant(home):
     with Hosts(home) as hosts:
         farm, city = peered(hosts, keeper="farm")
@@ -246,5 +260,5 @@ if __name__ == "__main__":
                        a_keeper_follows_the_grants_of_a_publisher_in_the_other_mesh, a_narrowed_member_stops_reading_from_the_other_mesh,
                        a_peer_has_groups_of_its_own_and_loses_them_with_its_grant, a_group_takes_only_what_the_peering_lets_in,
                        a_peer_reaches_neither_a_third_mesh_nor_its_groups, a_narrowed_peering_ends_a_forwarded_connection,
-                       a_leaf_and_a_program_stay_connected_to_the_other_mesh_across_renewals,
+                       a_leaf_and_a_program_stay_connected_to_the_other_mesh_across_renewals, the_readers_of_a_removed_node_end,
                        a_connection_to_a_removed_node_of_the_other_mesh_is_reset, a_connection_to_a_node_that_an_issuers_removal_spares_stays]))
