@@ -63,6 +63,13 @@ def what_a_leaf_cannot_be_is_refused_in_words(home):
         assert json.loads(late.say("call", "leaves"))["is_complete"] is False
 
 
+def a_leaf_that_knows_no_parent_is_not_the_first_of_its_mesh(home):
+    with Hosts(home) as hosts:
+        leaf = hosts.new().start("node", "--mesh", "farm", "--type", "sensor", "--leaf", *LOOPBACK)
+        assert leaf.run("sub", "acme/**", "--until-caught-up")[0] == 3
+        cli.wait_until(lambda: "knows no member" in leaf.issues().get("no_neighbor", ""), 30, "its health says so")
+
+
 def members_come_in_pages(home):
     with Hosts(home) as hosts:
         hub = hosts.init("farm")
@@ -128,4 +135,5 @@ def a_new_keeper_finds_a_leaf_that_has_moved_to_a_parent_without_grants(home):
 if __name__ == "__main__":
     sys.exit(cli.main([a_leaf_is_listed_reached_changed_and_removed, what_a_leaf_cannot_be_is_refused_in_words, members_come_in_pages,
                        a_cloned_leaf_is_reported, a_parent_without_room_refers_the_others_to_its_leaves,
+                       a_leaf_that_knows_no_parent_is_not_the_first_of_its_mesh,
                        a_keeper_that_is_not_its_parent_follows_a_leafs_grants, a_new_keeper_finds_a_leaf_that_has_moved_to_a_parent_without_grants]))

@@ -218,7 +218,7 @@ void MeshHealth::judge_alone(const std::vector<SeedRow>& seeds, const Stack& sta
     for (const SeedRow& seed : seeds)
         clear_seed(seed.id, board);
     const std::size_t missed = stack.node().lost_members(now);
-    if (seeds.empty() && missed == 0) {
+    if (seeds.empty() && missed == 0 && !stack.node().is_leaf()) {
         join_state_ = JoinState::first;
         board.clear(telemetry::kMeshLost);
         return;
@@ -240,6 +240,13 @@ void MeshHealth::judge_alone(const std::vector<SeedRow>& seeds, const Stack& sta
             text += relay.empty() ? kNewTicket : "; if it runs, a firewall may drop UDP on the way";
         if (std::ranges::any_of(seeds, is_silent)) text += relay;
         board.raise(telemetry::kNoNeighbor, {}, std::move(text), *alone_since_);
+        return;
+    }
+    if (missed == 0) {
+        board.clear(telemetry::kMeshLost);
+        board.raise(telemetry::kNoNeighbor, {},
+                    "this leaf knows no member that could be its parent; start it with --seed",
+                    *alone_since_);
         return;
     }
     const std::string members = std::to_string(missed) + (missed == 1 ? " member" : " members");

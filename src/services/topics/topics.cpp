@@ -281,7 +281,7 @@ bool Topics::is_joining() const {
     const bool has_seed = std::ranges::any_of(config.seeds, [&](const auto& seed) {
         return seed.id != context_.key.id() && (!is_alone_ || !credentials_.is_removed(seed.id));
     });
-    if (!has_seed && config.known.members.empty()) return false;
+    if (!has_seed && config.known.members.empty() && !is_leaf()) return false;
     return joined_at_ || (is_alone_ && (has_seed || engine_.config().keep.empty()));
 }
 
