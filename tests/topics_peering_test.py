@@ -228,6 +228,25 @@ def a_connection_to_a_removed_node_of_the_other_mesh_is_reset(home):
         assert is_reset(client) and is_reset(port), "also if the client connects again at once"
 
 
+def removals_are_known_again_after_a_new_peering(home):
+    with Hosts(home) as hosts:
+        farm, city = peered(hosts)
+        app, other = hosts.join(city, "app"), hosts.join(city, "other")
+
+        def removals():
+            return len(json.loads(farm.say("call", "members", "signed=true"))["records"]) - 1
+
+        city.say("remove", app.name)
+        cli.wait_until(lambda: removals() == 1, 60, "the other mesh has the removal")
+        farm.say("peer", "city", "--end")
+        assert removals() == 0
+        farm.say("peer", city.say("peers", "--card"), "--visit", "*")
+        cli.wait_until(lambda: removals() == 1, 60, "it has the removal again")
+        city.say("peer", "farm", "--end")
+        city.say("remove", other.name)
+        cli.wait_until(lambda: removals() == 2, 60, "it is told of removals while it admits the nodes of that mesh")
+
+
 def a_connection_to_a_node_that_an_issuers_removal_spares_stays(home):
     backend, ports, authority = Backend(), (free_address(), free_address()), home / "farm.authority"
     with Hosts(home) as hosts:
@@ -261,4 +280,5 @@ if __name__ == "__main__":
                        a_peer_has_groups_of_its_own_and_loses_them_with_its_grant, a_group_takes_only_what_the_peering_lets_in,
                        a_peer_reaches_neither_a_third_mesh_nor_its_groups, a_narrowed_peering_ends_a_forwarded_connection,
                        a_leaf_and_a_program_stay_connected_to_the_other_mesh_across_renewals, the_readers_of_a_removed_node_end,
-                       a_connection_to_a_removed_node_of_the_other_mesh_is_reset, a_connection_to_a_node_that_an_issuers_removal_spares_stays]))
+                       a_connection_to_a_removed_node_of_the_other_mesh_is_reset, a_connection_to_a_node_that_an_issuers_removal_spares_stays,
+                       removals_are_known_again_after_a_new_peering]))

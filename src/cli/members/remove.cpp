@@ -204,8 +204,8 @@ base::Result<RemovalPlan> plan_revocation(const cli::Parsed& parsed, Respondent&
         }
     }
     for (const std::string& mesh : sorted.void_peerings)
-        plan.notes.push_back("the peering with mesh " + mesh +
-                             " ends, because the thief has changed it; 'grapevine peer' makes it again");
+        plan.notes.push_back("no peering with mesh " + mesh +
+                             " is left, because this issuer has changed it after --since; 'grapevine peer' makes one");
     plan.notes.push_back(
         "nodes that it has admitted and that this node has never seen are not listed, but go too and need new tokens. "
         "That can be all of its leaves: in 'grapevine members' here they are missing, or have no FIRST SEEN. "
@@ -268,6 +268,8 @@ int run_remove(const cli::Parsed& parsed) {
         if (const std::uint64_t away = number_in(answer, "away"); away > 0)
             cli::complain(std::to_string(away) +
                           " of the other members are away, and accept the node until they learn of its removal");
+        if (number_in(answer, "peers") > 0)
+            cli::complain("a peered mesh accepts the node until one of its gateways has met one of this mesh");
         if (const auto tokens = texts_in(answer, "open_token_ids"); !tokens.empty())
             cli::complain("tokens that are still valid: " + joined(tokens) +
                           "; if its host had one: grapevine invites --withdraw ID");

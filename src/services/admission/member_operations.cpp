@@ -349,6 +349,7 @@ CallResult MemberHandler::remove() {
     if (!id) return tl::unexpected(id.error());
     json::object answer{{"name", issuing_.name_of(*id)}, {"id", id->hex()}, {"host", admission_.host_of(*id)}};
     answer["was_keeper"] = view_.is_keeper(*id);
+    answer["peers"] = admission_.pins().size();
     const base::Status removed = issuing_.remove(*id, call_.now());
     // List the join tokens that are still usable, because whoever controls the removed node may hold one.
     json::array tokens;
@@ -467,7 +468,7 @@ std::vector<Operation> member_operations() {
          "remove a member; needs an issuer",
          changes,
          {P::text("name", "its name or id", kNameArgumentMax).required()},
-         "name, id, host, open_token_ids[], was_keeper, away, node, mesh, has_neighbor",
+         "name, id, host, open_token_ids[], was_keeper, away, peers, node, mesh, has_neighbor",
          at_desk<&MemberHandler::remove>},
         {"set", "change a member's host name, type or grants; needs an issuer", changes,
          with_grants({P::text("name", "its name or id", kNameArgumentMax).required(),

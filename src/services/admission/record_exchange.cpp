@@ -10,6 +10,7 @@ namespace grapevine::services {
 namespace {
 
 constexpr std::uint8_t kStoredRecordsVersion = 1;
+constexpr base::Duration kGatherFor = std::chrono::milliseconds(100);  // One save and one offer for a burst of records.
 
 }  // namespace
 
@@ -38,15 +39,16 @@ RecordExchange::RecordExchange(const node::Context& context, node::Overlay& over
       stored_(kRecordsStore, context.config.admission, report_),
       restored_(kRestoredStore, context.config.admission, report_) {
     admission.on_record([this](const wire::SignedRecord& record) {
-        stored_.save_by(kernel_.now() + std::chrono::milliseconds(100));  // One save for a burst of records.
-        if (record.value.mesh == config_.mesh) offer_to_meshes_now();
+        stored_.save_by(kernel_.now() + kGatherFor);
+        if (record.value.mesh == config_.mesh) on_own_record(record.value);
     });
 }
 
 void RecordExchange::on_start() {
     for (const auto& [learned, envelope] : stored_.load(decode_stored_records, kernel_.now()).value_or(StoredRecords{}))
         (void)admission_.take_record(envelope, learned);
-    offer_to_meshes_now();
+    for (const auto& [mesh, kept] : records().peerings())
+        on_own_record(kept.record.value);
 }
 
 void RecordExchange::finish_restore(base::TimePoint now) {
@@ -98,18 +100,19 @@ void RecordExchange::on_leave() {
 void RecordExchange::on_deadline(base::Now now, node::Work&) {
     if (stored_.is_due(now)) (void)save();
     if (restored_.is_due(now)) (void)restored_.save({}, now);
-    std::erase_if(offer_at_, [&](const auto& one) { return records().peering(one.first) == nullptr; });
-    for (auto& [mesh, at] : offer_at_) {
-        if (at > now) continue;
-        at = now + kOfferAgain;
-        offer_to_mesh(mesh);
-    }
+    std::erase_if(due_, [&](const auto& one) {
+        return one.second.at <= now &&
+               (config_.type != node::kGatewayType || !records().peerings().contains(one.first) ||
+                (!one.second.wants_offer && records_of(config_.mesh).empty()));
+    });
+    for (auto& [mesh, due] : due_)
+        if (due.at <= now) offer_to_mesh(mesh, due);
 }
 
 std::optional<base::TimePoint> RecordExchange::next_deadline() const {
     std::optional<base::TimePoint> deadline = base::earliest(stored_.due(), restored_.due());
-    for (const auto& [mesh, at] : offer_at_)
-        deadline = base::earliest(deadline, at);
+    for (const auto& [mesh, due] : due_)
+        deadline = base::earliest(deadline, due.at);
     return deadline;
 }
 
@@ -131,7 +134,7 @@ std::uint64_t RecordExchange::fingerprint(std::string_view mesh) const {
 
 void RecordExchange::offer(const base::EndpointId& peer, Offer offer, node::SessionChoice session) {
     const node::ExchangeId exchange = work_.next_exchange();
-    const wire::OfferRecords message{offer.own_mesh, fingerprint(offer.own_mesh)};
+    const wire::OfferRecords message{offer.own_mesh, fingerprint(offer.own_mesh), offer.wants_offer};
     work_.tell(node::BeginExchange{exchange, peer, wire::admission_frame(message), node::Last::no, session});
     offers_[exchange] = std::move(offer);
 }
@@ -141,19 +144,30 @@ void RecordExchange::on_peer_up(const node::Peer& peer, base::TimePoint, node::W
         offer(peer.id, {}, node::SessionChoice::existing);
 }
 
-void RecordExchange::offer_to_meshes_now() {
-    if (config_.type != node::kGatewayType || records().peerings().empty() || records_of(config_.mesh).empty()) return;
+// Whether this node is a gateway is checked when the offer is due, because the record may be the one that makes it one.
+void RecordExchange::on_own_record(const wire::MeshRecord& record) {
+    if (const auto* peering = std::get_if<wire::Peering>(&record.content))
+        return void(offer_soon(peering->mesh).wants_offer = peering->authority.has_value());
     for (const auto& [mesh, kept] : records().peerings())
-        offer_at_[mesh] = kernel_.now() + std::chrono::milliseconds(100);
+        offer_soon(mesh);
 }
 
-void RecordExchange::offer_to_mesh(const std::string& mesh) {
+RecordExchange::Due& RecordExchange::offer_soon(const std::string& mesh) {
+    Due& due = due_[mesh];
+    due = {kernel_.now() + kGatherFor, kOfferAgainMin, due.wants_offer, due.round + 1};
+    return due;
+}
+
+void RecordExchange::offer_to_mesh(const std::string& mesh, Due& due) {
+    const bool is_urgent = records().peering(mesh) != nullptr && !records_of(config_.mesh).empty();
+    due.at = kernel_.now() + due.pause;
+    due.pause = std::min(2 * due.pause, is_urgent ? kOfferAgainMax : kOfferEvery);
     for (const fabric::Side& side : lookups_.backbone().table().sides(mesh)) {
         if (side.gateways.empty()) continue;
         const wire::EndpointAddr& gateway = side.gateways[rng_.index(side.gateways.size())];
         kernel_.learn_address(gateway, paths::AddressSource::directory);
         admission_.learn_mesh(gateway.id, mesh);
-        offer(gateway.id, {config_.mesh, mesh}, node::SessionChoice::dial);
+        offer(gateway.id, {config_.mesh, mesh, due.wants_offer, due.round}, node::SessionChoice::dial);
     }
 }
 
@@ -185,6 +199,7 @@ void RecordExchange::on_offer(const node::Peer& from, node::ExchangeId exchange,
         visitor != nullptr && visitor->mesh == offer.mesh && records().peering(offer.mesh) != nullptr;
     if (from.standing != node::PeerRole::member && !is_of_peer)
         return work_.tell(node::EndExchange{exchange, node::EndCause::refused});
+    if (offer.wants_offer && is_of_peer && visitor->type == node::kGatewayType) offer_soon(offer.mesh);
     if (offer.fingerprint == fingerprint(offer.mesh)) return work_.tell(node::EndExchange{exchange});
     wire::KnownRecords known;
     for (const admission::KeptRecord* kept : records_of(offer.mesh))
@@ -227,9 +242,9 @@ void RecordExchange::on_page(node::ExchangeId exchange, bool& has_news, const wi
 void RecordExchange::on_exchange_over(const base::EndpointId& peer, node::ExchangeId exchange, std::string_view error,
                                       base::TimePoint now, node::Work&) {
     if (const auto offered = offers_.extract(exchange); !offered.empty() && error.empty()) {
-        const auto at = offer_at_.find(offered.mapped().other_mesh);
-        // Postpone the next offer, unless a change has meanwhile made it due.
-        if (at != offer_at_.end() && at->second > now + std::chrono::seconds(1)) at->second = now + kOfferEvery;
+        const auto due = due_.find(offered.mapped().other_mesh);
+        if (due != due_.end() && due->second.round == offered.mapped().round)
+            due->second = {now + kOfferEvery, kOfferAgainMax, false, due->second.round};
     }
     if (const auto fetched = fetches_.extract(exchange); fetched.empty() || !fetched.mapped()) return;
     for (const base::EndpointId& neighbor : kernel_.mesh_neighbors())

@@ -8,8 +8,10 @@
 //     (services/admission/wire/admission_messages.hpp). That repairs what gossip has missed. A node that learns
 //     something this way offers it to its neighbours.
 //  3. Gateways offer what their mesh has decided about its own members to a gateway of each peered mesh: at each
-//     change, every kOfferEvery, and after kOfferAgain if it failed. So a removed node cannot visit either.
-//  4. A node without records sends nothing.
+//     change, and every kOfferEvery. So a removed node cannot visit either. They go on when this mesh ends the peering,
+//     because the other may still admit its nodes.
+//  4. A gateway that starts, or learns of a peering, asks for such an offer: records are taken only while there is a
+//     peering. Otherwise a node without records sends nothing.
 //  5. A node that was restored from a backup *catches up* before it signs tickets, forwards, applies access rules or
 //     exchanges events. The members that come may all be removed ones, or may have missed a removal, and neither would
 //     say so. So no count of them ends the wait, but only the operator (finish_restore()).
@@ -30,7 +32,8 @@ base::Result<StoredRecords> decode_stored_records(base::ByteView bytes);
 class RecordExchange final : public node::Service {
 public:
     static constexpr base::Duration kOfferEvery = std::chrono::minutes(10);
-    static constexpr base::Duration kOfferAgain = std::chrono::seconds(15);
+    // After a failure the pause doubles. It stops at the second value if a present peer may lack a removal.
+    static constexpr base::Duration kOfferAgainMin = std::chrono::seconds(1), kOfferAgainMax = std::chrono::seconds(15);
 
     RecordExchange(const node::Context& context, node::Overlay& overlay, Admission& admission, const Lookups& lookups,
                    ReportAdmission report);
@@ -44,6 +47,15 @@ private:
     struct Offer {
         std::string own_mesh;    // As in wire::OfferRecords.
         std::string other_mesh;  // The peer's mesh; empty if it is ours.
+        bool wants_offer = false;
+        std::uint64_t round = 0;
+    };
+    // The next offer to a peered mesh.
+    struct Due {
+        base::TimePoint at{};
+        base::Duration pause{};
+        bool wants_offer = false;
+        std::uint64_t round = 0;  // Counts the reasons for an offer. One that began before the last does not count.
     };
 
     void on_start() override;
@@ -66,8 +78,9 @@ private:
     [[nodiscard]] std::vector<const admission::KeptRecord*> records_of(std::string_view mesh) const;
     [[nodiscard]] std::uint64_t fingerprint(std::string_view mesh) const;
     void offer(const base::EndpointId& peer, Offer offer, node::SessionChoice session);
-    void offer_to_mesh(const std::string& mesh);
-    void offer_to_meshes_now();
+    void offer_to_mesh(const std::string& mesh, Due& due);
+    Due& offer_soon(const std::string& mesh);
+    void on_own_record(const wire::MeshRecord& record);
     void on_offer(const node::Peer& from, node::ExchangeId exchange, const wire::OfferRecords& offer);
     void on_known(node::ExchangeId exchange, const Offer& offer, wire::KnownRecords known);
     void on_page(node::ExchangeId exchange, bool& has_news, const wire::RecordPage& page);
@@ -84,8 +97,8 @@ private:
     StoredValue stored_, restored_;
     // One entry for each open exchange, which the sessions limit.
     std::map<node::ExchangeId, Offer> offers_;
-    std::map<node::ExchangeId, bool> fetches_;                      // True once a new record was received.
-    std::map<std::string, base::TimePoint, std::less<>> offer_at_;  // By peered mesh; only on a gateway.
+    std::map<node::ExchangeId, bool> fetches_;  // True once a new record was received.
+    std::map<std::string, Due> due_;            // By peered mesh; only on a gateway.
 };
 
 }  // namespace grapevine::services

@@ -32,6 +32,7 @@ void write_message(Writer& out, const ShowTicket& message) {
 void write_message(Writer& out, const OfferRecords& offer) {
     out.text(offer.mesh);
     out.varint(offer.fingerprint);
+    if (offer.wants_offer) TrailingFields(out).present();
 }
 void write_message(Writer& out, const KnownRecords& known) {
     out.varint(known.ids.size());
@@ -91,7 +92,9 @@ AdmissionMessage read_admission_message(Reader& in) {
         case 0: return RenewTicket{read_envelope_field(in, "ticket", kAdmissionTicketMax)};
         case 1: return read_ticket_answer(in);
         case 2: return ShowTicket{read_envelope_field(in, "ticket", kAdmissionTicketMax)};
-        case 3: return OfferRecords{base::to_text(in.bytes("mesh", kNameMax)), in.u64("fingerprint")};
+        case 3:
+            return OfferRecords{base::to_text(in.bytes("mesh", kNameMax)), in.u64("fingerprint"),
+                                in.has_trailing("wants offer")};
         case 4: return read_known_records(in);
         case 5: return read_record_page(in);
         case 6: return TellTime{in.u64("time")};
