@@ -128,7 +128,7 @@ def test_a_program_follows_the_tickets_of_its_hosts_node(own_host):
         assert node.request("home.hub", b"hello", timeout=30) == b"hello"
         node.publish("other/x", b"", copies=1, timeout=30)
         own_host.ask("remove", "nas")
-        until(lambda: {issue.code for issue in node.health()} & {"expelled", "not_admitted"}, "it is out")
+        until(lambda: "expelled" in {issue.code for issue in node.health()}, "it knows that it is out")
 
 
 def test_a_worker_that_is_removed_stops_waiting(issuer, monkeypatch):

@@ -16,11 +16,11 @@ std::optional<wire::TicketAnswer> Issuing::on_refused_hello(const base::Endpoint
     const admission::RosterEntry* member = shown.empty() ? roster_.find(peer) : nullptr;
     if (member != nullptr) shown = member->ticket;
     const auto ticket = wire::read_ticket(shown);
-    if (!ticket || ticket->value.node != peer || ticket->value.principal || !gatekeeper().trusts(ticket->authority))
-        return std::nullopt;
+    if (!ticket || ticket->value.node != peer || !gatekeeper().trusts(ticket->authority)) return std::nullopt;
     const auto voiding = [&] { return gatekeeper().records().voiding(ticket->authority, ticket->value); };
     if (voiding() != nullptr) {
         if (!wire::signature_holds(*ticket, config_.verified)) return std::nullopt;
+        if (ticket->value.principal) return wire::TicketAnswer{Verdict::removed, {}, voiding()->envelope};
         const admission::RosterEntry* known = roster_.find(peer);
         const bool is_spared = std::holds_alternative<wire::IssuerRevocation>(voiding()->value.content) &&
                                known != nullptr && gatekeeper().examine_renewable(peer, known->ticket);
@@ -28,6 +28,7 @@ std::optional<wire::TicketAnswer> Issuing::on_refused_hello(const base::Endpoint
         merge_amendments(*ticket);
         return wire::TicketAnswer{Verdict::removed, {}, voiding()->envelope};
     }
+    if (ticket->value.principal) return std::nullopt;  // Only its host's node gives a program a ticket.
     if (member != nullptr && ticket->value.issuance) return wire::TicketAnswer{Verdict::granted, {}, member->ticket};
     return admission::has_expired(ticket->value.expires_unix_s, wall()) ? renew(peer, shown) : std::nullopt;
 }

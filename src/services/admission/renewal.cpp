@@ -173,9 +173,15 @@ void Renewal::take(wire::TicketAnswer answer) {
 }
 
 void Renewal::on_refused(const base::EndpointId&, const wire::Refused& refusal) {
-    if (!plan_ && (!admission_.authority() || !admission_.own_ticket().empty())) return;
+    if (!admission_.authority()) return;
     auto detail = wire::decode_admission_message(refusal.detail);
-    if (auto* answer = detail ? std::get_if<wire::TicketAnswer>(&*detail) : nullptr) return take(std::move(*answer));
+    auto* answer = detail ? std::get_if<wire::TicketAnswer>(&*detail) : nullptr;
+    if (!plan_ && !admission_.own_ticket().empty()) {  // No issuer renews this ticket, but it can be removed.
+        if (answer != nullptr && answer->verdict == wire::Verdict::removed)
+            (void)admission_.take_record(answer->evidence);
+        return;
+    }
+    if (answer != nullptr) return take(std::move(*answer));
     // A closed gossip link carries no reason. If it was the last, only a hello can fetch a ticket that was missed.
     const bool is_knocking = backoff_ != base::Duration();
     if (plan_ && !is_knocking && look_at_ > kernel_.now() + kAfterRefusal) look_after(kAfterRefusal);
