@@ -8,7 +8,7 @@ import time
 
 import cli_support as cli
 import forward_support as forward
-from join_support import Hosts, join_leaf, leaves_of, meet
+from join_support import LOOPBACK, Hosts, join_leaf, leaves_of, meet
 
 SHORT = "--ticket-life", f"{8 * cli.SLOW}s"
 
@@ -179,6 +179,20 @@ def a_leaf_finds_the_new_issuer_although_it_knew_only_its_former_ticket(home):
         cli.wait_until(lambda: leaf.id in leaves_of(desk), 60, "the leaf has moved")
 
 
+def a_dead_hub_is_not_seen_again_when_its_session_ends(home):
+    with Hosts(home) as hosts:
+        authority = home / "home.authority"
+        hub = hosts.init("home", "--authority-file", authority)
+        second = hosts.new().start("join", hub.say("invite", "--hub", "--authority", authority), *LOOPBACK)
+        hub.say("pub", "acme/a", "one", "--copies", "1")
+        hub.program.proc.kill()
+        cli.wait_until(lambda: second.members()[hub.id]["state"] == "away", 30, "it is dead")
+        seen = second.members()[hub.id]["last_seen_unix_s"]
+        cli.wait_until(lambda: time.time() > seen + 1, 3, "a later second")
+        second.say("remove", hub.name, "--authority", authority, "--since", "now")
+        assert second.members()[hub.id]["last_seen_unix_s"] == seen
+
+
 def a_revocation_gives_no_removal_more_power_than_it_had(home):
     with Hosts(home) as hosts:
         authority = home / "home.authority"
@@ -242,4 +256,4 @@ if __name__ == "__main__":
                        an_issuer_that_has_moved_renews_and_admits, a_removal_that_would_leave_a_way_in_says_so,
                        a_revocation_gives_no_removal_more_power_than_it_had, the_same_token_admits_a_node_again_whose_ticket_has_lapsed,
                        a_leaf_and_another_member_than_its_parent_stay_connected_across_renewals, a_leaf_of_a_stolen_hub_is_spared_by_its_id,
-                       a_leaf_finds_the_new_issuer_although_it_knew_only_its_former_ticket]))
+                       a_leaf_finds_the_new_issuer_although_it_knew_only_its_former_ticket, a_dead_hub_is_not_seen_again_when_its_session_ends]))

@@ -349,8 +349,11 @@ void Issuing::on_peer_up(const node::Peer& peer, base::TimePoint, node::Work&) {
         note(*ticket, holder->type, {});
 }
 
+// A session can outlive its peer by a minute, so its end counts only where no directory has told of that.
 void Issuing::on_peer_down(const base::EndpointId& peer, node::PeerRole standing) {
-    if (standing == node::PeerRole::member && gatekeeper().closed() && !admission_.is_member(peer)) note_gone(peer);
+    if (standing != node::PeerRole::member || !gatekeeper().closed() || admission_.is_member(peer)) return;
+    const admission::RosterEntry* known = roster_.find(peer);
+    if (known != nullptr && (known->is_leaf || known->is_ephemeral || config_.is_leaf)) note_gone(peer);
 }
 
 // The gatekeeper has verified the ticket of everybody in the directory, and of each contact.
