@@ -1,6 +1,7 @@
 // Two closed meshes that have peered, and a false gateway, on whole nodes.
 
 #include "services/fabric/core/duty.hpp"
+#include "services/fabric/health_codes.hpp"
 #include "tools/sim/closed_testing.hpp"
 
 namespace grapevine::sim {
@@ -73,6 +74,24 @@ TEST_F(Peerings, ANodeThatItsOwnMeshHasRemovedCannotVisit) {
         ASSERT_TRUE(std::holds_alternative<admission::Denial>(decision));
         EXPECT_EQ(std::get<admission::Denial>(decision).cause, admission::Cause::revoked);
     }
+}
+
+TEST_F(Peerings, OneThatIsNotReachedIsAnIssue) {
+    const auto has_issue = [&](std::size_t node, std::string_view mesh) {
+        return world.process(node).health.find(services::kFabricCutOff, mesh) != nullptr;
+    };
+    const std::size_t shop = w.init("shop", "hub", w.usual_limits());
+    peer(hub, office, {});
+    peer(shop, office, {});
+    w.run_for(5min);
+    EXPECT_FALSE(has_issue(hub, "office"));
+    EXPECT_TRUE(has_issue(shop, "office")) << "it has no gateway";
+    w.crash(office);
+    w.run_for(5min);
+    EXPECT_TRUE(has_issue(hub, "office"));
+    restart(office);
+    w.run_for(2min);
+    EXPECT_FALSE(has_issue(hub, "office"));
 }
 
 TEST_F(Peerings, AFalseGatewayThatCameFirstLosesTheName) {

@@ -108,6 +108,7 @@ void MeshHealth::check_now(const Stack& stack, HealthBoard& board, base::TimePoi
     judge_strangers(stack, board, now);
     judge_reach(stack, board, now);
     judge_fabric(stack, board, now);
+    judge_peers(stack, board, now);
     stack.check_health(board, now);
     reach_.check(stack, board, now);
     upkeep_.check(stack, board, now);
@@ -156,6 +157,35 @@ void MeshHealth::judge_fabric(const Stack& stack, HealthBoard& board, base::Time
                 "this gateway reaches no other mesh, and it keeps trying: " + troubles_of(seeds) +
                     (is_silent ? kNewTicket : ""),
                 *seeds.front().missed_since);
+}
+
+void MeshHealth::judge_peers(const Stack& stack, HealthBoard& board, base::TimePoint now) {
+    const Services* all = stack.services();
+    if (all == nullptr) return;
+    const admission::Records& records = all->admission.state().gatekeeper().records();
+    if (records.peerings().empty() && unheard_since_.empty()) return;
+    const fabric::Backbone& backbone = all->lookup.backbone();
+    const bool lacks_gateway =
+        all->issuing.certificate() != nullptr && stack.node().members_of_type(node::kGatewayType) == 0;
+    const auto is_unheard = [&](const std::string& mesh) {
+        return records.peering(mesh) != nullptr &&
+               (backbone.on_duty() ? !backbone.table().meshes().contains(mesh) : lacks_gateway);
+    };
+    std::erase_if(unheard_since_, [&](const auto& one) {
+        if (!is_unheard(one.first)) board.clear(services::kFabricCutOff, one.first);
+        return !is_unheard(one.first);
+    });
+    for (const auto& [mesh, kept] : records.peerings()) {
+        if (!is_unheard(mesh)) continue;
+        const base::TimePoint since = unheard_since_.try_emplace(mesh, now).first->second;
+        if (now - since < kSeedGrace) continue;
+        board.raise(services::kFabricCutOff, mesh,
+                    "the peered mesh " + mesh + " is not reached, so nodes that it removes can still visit: " +
+                        (backbone.on_duty() ? "none of its gateways is heard. If they were replaced or have moved, "
+                                              "type 'grapevine peer' with its present card"
+                                            : "this mesh has no gateway running"),
+                    since);
+    }
 }
 
 void MeshHealth::judge_strangers(const Stack& stack, HealthBoard& board, base::TimePoint now) {
@@ -245,8 +275,7 @@ void MeshHealth::judge_alone(const std::vector<SeedRow>& seeds, const Stack& sta
     if (missed == 0) {
         board.clear(telemetry::kMeshLost);
         board.raise(telemetry::kNoNeighbor, {},
-                    "this leaf knows no member that could be its parent; start it with --seed",
-                    *alone_since_);
+                    "this leaf knows no member that could be its parent; start it with --seed", *alone_since_);
         return;
     }
     const std::string members = std::to_string(missed) + (missed == 1 ? " member" : " members");

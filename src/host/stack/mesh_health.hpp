@@ -18,8 +18,11 @@
 //  7. If most members cannot be reached through the overlay, this node is probably on the small side of a partition.
 //     That is an issue until they return or are removed.
 //  8. A gateway with fabric seeds that has reached no other mesh for kAloneGrace reports what is wrong with them.
+//  9. Removals cross to a peered mesh only through gateways. So a gateway reports each such mesh that it has not had on
+//     the backbone for kSeedGrace, and an issuer does if its own mesh has no gateway.
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -67,6 +70,7 @@ private:
     static void judge_relay(const Stack& stack, telemetry::HealthBoard& board, base::TimePoint now);
     static void judge_reach(const Stack& stack, telemetry::HealthBoard& board, base::TimePoint now);
     static void judge_fabric(const Stack& stack, telemetry::HealthBoard& board, base::TimePoint now);
+    void judge_peers(const Stack& stack, telemetry::HealthBoard& board, base::TimePoint now);
     void judge_strangers(const Stack& stack, telemetry::HealthBoard& board, base::TimePoint now);
     void judge_alone(const std::vector<SeedRow>& seeds, const Stack& stack, telemetry::HealthBoard& board,
                      base::TimePoint now);
@@ -77,6 +81,7 @@ private:
     JoinState join_state_ = JoinState::joining;
     std::optional<base::TimePoint> looked_at_;
     std::optional<base::TimePoint> alone_since_;
+    std::map<std::string, base::TimePoint> unheard_since_;  // By peered mesh.
     bool had_neighbor_ = false;
     bool missed_seed_ = false;                              // A seed was missing at the last check with a neighbour.
     base::TimePoint window_ends_ = base::TimePoint::min();  // The end of the current kCrowdWindow.
