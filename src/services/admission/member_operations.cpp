@@ -8,6 +8,7 @@
 #include "net/paths/likelihood.hpp"
 #include "net/paths/relay_addrs.hpp"
 #include "services/admission/core/calendar.hpp"
+#include "services/admission/grant_arguments.hpp"
 #include "services/admission/issuing.hpp"
 #include "services/admission/operations.hpp"
 #include "services/admission/wire/card.hpp"
@@ -23,53 +24,6 @@ namespace json = boost::json;
 constexpr std::size_t kTokenIdDigits = 16;  // The eight bytes of the token's id that a ticket stores.
 constexpr std::size_t kIdDigitsMin = 4;
 constexpr std::int64_t kMemberPage = 4096;  // With their tickets, these fill half of a control socket's answer.
-
-void add_grants(const wire::Rights& rights, json::object& row) {
-    row["control"] = wire::name(rights.control);
-    for (const wire::TopicRight right : wire::kTopicRights)
-        row[wire::name(right)] = json::array();
-    for (const wire::TopicGrant& grant : rights.topics)
-        row[wire::name(grant.right)].as_array().emplace_back(grant.pattern);
-}
-
-std::vector<Parameter> with_grants(std::vector<Parameter> own) {
-    own.insert(own.end(), {Parameter::texts("publish", "topic patterns that the admitted nodes may publish"),
-                           Parameter::texts("subscribe", "topic patterns that the admitted nodes may read"),
-                           Parameter::texts("keep", "topic patterns that the admitted nodes may keep"),
-                           Parameter::choice("control", "what the admitted nodes may ask of other nodes",
-                                             {"none", "observe", "manage"})});
-    return own;
-}
-
-std::vector<wire::TopicGrant> grants_in(const Arguments& arguments) {
-    std::vector<wire::TopicGrant> topics;
-    for (const wire::TopicRight right : wire::kTopicRights)
-        for (std::string& pattern : arguments.texts(wire::name(right)))
-            topics.push_back({right, std::move(pattern)});
-    return topics;
-}
-
-wire::Control control_in(const Arguments& arguments) {
-    const std::string text = arguments.text("control");
-    return text == "manage" ? wire::Control::manage : text == "observe" ? wire::Control::observe : wire::Control::none;
-}
-
-base::Result<wire::Peering> peering_in(const Arguments& arguments) {
-    if (arguments.has("card") == arguments.has("end")) return base::invalid("request: takes either 'card' or 'end'");
-    if (arguments.has("end")) {
-        const auto mesh = wire::parse_name("mesh", arguments.text("end"));
-        if (!mesh) return tl::unexpected(mesh.error());
-        return wire::Peering{*mesh, 0, {}, {}, {}};
-    }
-    auto peering = wire::parse_card(arguments.text("card"));
-    if (!peering) return peering;
-    if (control_in(arguments) == wire::Control::manage) return base::invalid("control: visitors may at most observe");
-    peering->visitors = {arguments.texts("visit"), grants_in(arguments), control_in(arguments)};
-    std::vector<std::string>& types = peering->visitors.types;
-    if (types.empty()) types = {std::string(wire::kGatewayType)};
-    if (std::ranges::count(types, "*") > 0) types.clear();
-    return peering;
-}
 
 bool leads_from_outside(const wire::TransportAddr& addr) {
     const auto* relay = std::get_if<wire::RelayUrl>(&addr);
@@ -461,8 +415,7 @@ std::vector<Operation> member_operations() {
          changes,
          {P::text("id", "the token's id, or its beginning", 2 * base::kIdBytes).required()},
          "admitted[], id, type, host, is_hub, is_leaf, state, used, uses, is_ephemeral, expires_unix_s, publish[], "
-         "subscribe[], "
-         "keep[], control, node, mesh, has_neighbor",
+         "subscribe[], keep[], control, node, mesh, has_neighbor",
          at_desk<&MemberHandler::withdraw>},
         {"remove",
          "remove a member; needs an issuer",
