@@ -155,6 +155,13 @@ void GroupPeers::on_receipt(Peer& peer, const wire::GroupUpdate& update) {
     receipts_.push_back({peer.info.id, id, is_given});
 }
 
+void GroupPeers::note_generation(Peer& peer, const wire::GroupRecord& record) {
+    if (peer.generations.size() >= 2 * wire::kGroupsMax) peer.generations.clear();
+    if (std::exchange(peer.generations[record.id()], record.generation) == record.generation) return;
+    for (const wire::GroupId& declined : std::exchange(peer.declined, {}))
+        peer.sent.erase(declined), peer.confirmed.erase(declined);
+}
+
 bool GroupPeers::on_part(Inflow& inflow, const wire::GroupStatePart& part) {
     inflow.update.insert(inflow.update.end(), part.bytes.begin(), part.bytes.end());
     if (!part.is_last) return inflow.update.size() <= wire::kGroupUpdateMax;
@@ -163,9 +170,7 @@ bool GroupPeers::on_part(Inflow& inflow, const wire::GroupStatePart& part) {
     Peer& peer = peers_.at(inflow.peer);
     const wire::GroupId id = update->record.id();
     if (update->is_answer) peer.questions.erase(id);
-    if (!update->is_answer && update->is_whole)
-        for (const wire::GroupId& declined : std::exchange(peer.declined, {}))
-            peer.sent.erase(declined), peer.confirmed.erase(declined);
+    if (!update->is_answer && update->is_whole) note_generation(peer, update->record);
     if (!may_have(peer, id.pattern)) return true;
     if (update->is_answer && !wire::covers(keep_, id.pattern))
         on_receipt(peer, *update);

@@ -13,7 +13,8 @@
 //  4. A former keeper counts as one here. So it hands its records over like its events, and they do not go stale.
 //  5. A group is *left over* if this node no longer keeps all of its pattern. With each such record it asks for a
 //     *receipt*, which a keeper of the pattern gives when it has the record on disk. One that has declined is asked
-//     again when its groups change, since it may have lacked room.
+//     again when one of its groups has a new generation, since it may have lacked room. A record that it merely sends
+//     again does not count, or two that decline each other's groups would never stop.
 
 #include <map>
 #include <set>
@@ -82,7 +83,8 @@ private:
         HolderInfo info;
         std::map<wire::GroupId, std::uint64_t> confirmed{}, sent{};  // Versions; the latter of the present link.
         std::map<wire::GroupId, Question> questions{};
-        std::set<wire::GroupId> declined{};  // Left-over groups.
+        std::set<wire::GroupId> declined{};                    // Left-over groups.
+        std::map<wire::GroupId, std::uint64_t> generations{};  // As it has sent them. Cleared at twice kGroupsMax.
         std::optional<LinkId> link{};
         bool is_parking = false;
         base::TimePoint due_at{};  // Of the next dial, or of the link's end.
@@ -103,6 +105,7 @@ private:
     // Returns false if the link is to be closed.
     [[nodiscard]] bool read(LinkId link, Inflow& inflow);
     [[nodiscard]] bool on_part(Inflow& inflow, const wire::GroupStatePart& part);
+    static void note_generation(Peer& peer, const wire::GroupRecord& record);
     void on_receipt(Peer& peer, const wire::GroupUpdate& update);
     void on_question(LinkId link, Inflow& inflow, const wire::AskGroup& asked);
     void answer(LinkId link, const wire::GroupId& id, const StoredGroup* group);
