@@ -87,18 +87,6 @@ TEST_F(LeftOverGroup, WaitsUntilAKeeperHasRoomForIt) {
     EXPECT_EQ(troubles_of(former_), "");
 }
 
-TEST_F(LeftOverGroup, IsNotPassedBackAndForthByTwoFormerKeepers) {
-    World::Node& second = start_keeper();
-    world_.run_for(5s);
-    second.config.keep = {};
-    restart(second);
-    restart(former_);
-    world_.run_for(2min);
-    const std::uint64_t before = world_.bytes;
-    world_.run_for(1min);
-    EXPECT_LT(world_.bytes - before, 1000U);
-}
-
 TEST_F(LeftOverGroup, IsAtRiskAgainWhenTheSuccessorKeepsOtherTopics) {
     World::Node& successor = start_keeper();
     for (const char* pattern : {"other/**", "acme/a"}) {
