@@ -1,6 +1,8 @@
 // Renewal, removal and stolen issuers, on whole nodes.
 
 #include "services/admission/core/authority.hpp"
+#include "services/admission/health_codes.hpp"
+#include "telemetry/health_codes.hpp"
 #include "tools/sim/closed_testing.hpp"
 #include "tools/sim/closed_year.hpp"
 
@@ -189,6 +191,16 @@ TEST_F(Issuers, AStolenOneGoesWithWhomItAdmittedAlsoIfAnotherHasRenewedThem) {
         EXPECT_FALSE(w.knows(hub, stolen) || w.knows(hub, laundered) || w.knows(hub, late)) << turn;
         EXPECT_TRUE(meet(hub, early, 40s) && meet(hub, unrelated, 40s)) << turn;
     }
+}
+
+TEST_F(Issuers, ARevokedOneBlamesNoNetwork) {
+    const std::size_t other = second_issuer();
+    revoke(hub, other, {});
+    w.run_for(5min);
+    const telemetry::HealthBoard& health = world.process(hub).health;
+    EXPECT_NE(health.find(services::kExpelled), nullptr);
+    EXPECT_EQ(health.find(telemetry::kMeshLost), nullptr);
+    EXPECT_EQ(health.find(telemetry::kNoNeighbor), nullptr);
 }
 
 class ChangesInARow : public Issuers, public ::testing::WithParamInterface<int> {};

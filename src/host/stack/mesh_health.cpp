@@ -9,6 +9,7 @@
 #include "host/stack/duplicate_key_silence.hpp"
 #include "host/stack/services.hpp"
 #include "net/paths/relay_addrs.hpp"
+#include "services/admission/health_codes.hpp"
 #include "services/fabric/health_codes.hpp"
 #include "services/topics/health_codes.hpp"
 #include "telemetry/health_codes.hpp"
@@ -255,6 +256,11 @@ void MeshHealth::judge_alone(const std::vector<SeedRow>& seeds, const Stack& sta
     }
     join_state_ = now - *alone_since_ < kAloneGrace ? JoinState::joining : JoinState::alone;
     if (join_state_ == JoinState::joining) return;
+    if (board.find(services::kExpelled) != nullptr) {  // That is the cause, and not the network.
+        board.clear(telemetry::kMeshLost);
+        board.clear(telemetry::kNoNeighbor);
+        return;
+    }
     if (!seeds.empty()) {
         const std::string relay = relay_trouble(board);
         const auto is_silent = [](const SeedRow& seed) { return seed.state == SeedState::silent; };

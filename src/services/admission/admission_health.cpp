@@ -87,8 +87,9 @@ void AdmissionHealth::on_issuer_news(const AdmissionNews& news) {
     if (board_.find(kExpelled) != nullptr) return;  // It sees no member at all.
     set(kNoIssuer, "",
         "no issuer of mesh " + mesh_ +
-            " is in reach, and without one nobody can join and no ticket is renewed; members stay admitted until " +
-            news.text + ", when the first ticket expires. Start an issuer, or make another (grapevine mesh delegate)");
+            " is in reach, and without one nobody can join and no ticket is renewed; members stay admitted until their "
+            "tickets expire, the first at " +
+            news.text + ". Start an issuer, or make another (grapevine mesh delegate)");
 }
 
 // Whether to wait for a detailed reason. A connection close carries only a generic denial, but a node that presents a

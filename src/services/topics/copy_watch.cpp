@@ -48,6 +48,24 @@ void CopyWatch::on_incident(const Incident& incident) {
     look_at_ = port_.now();
 }
 
+void CopyWatch::on_publish_grants(const wire::Patterns& before, const wire::Patterns& after) {
+    const std::string prefix = "withdrawn ";
+    const auto is_over = [&](const auto& entry) {
+        return entry.first.starts_with(prefix) && wire::covers(after, entry.first.substr(prefix.size()));
+    };
+    if (std::erase_if(incidents_, is_over) > 0) look_now();
+    publisher_.each_log([&](const Log& log, const Copies&) {
+        const std::uint64_t events = log.events_from(log.inventory.copied);
+        for (const std::string& pattern : wire::within_tenant(before, log.id.tenant))
+            if (events > 0 && !wire::covers(after, pattern))
+                on_incident({prefix + pattern,
+                             "tenant " + log.id.tenant + ": this node has lost its --publish for '" + pattern +
+                                 "' with " + std::to_string(events) +
+                                 " events uncopied. Readers get the events of those topics only while it has that "
+                                 "grant"});
+    });
+}
+
 wire::Shortfall CopyWatch::shortfall() const {
     wire::Shortfall all;
     publisher_.each_log([&](const Log& /*log*/, const Copies& copies) {

@@ -56,6 +56,9 @@ public:
     void on_copy_changed(const Log& log);
     void on_retained_changed(const Log& log);
     void on_incident(const Incident& incident);
+    // A grant that is lost with uncopied events is an incident, until the grant is back. Readers skip a publisher
+    // without a grant, so only this node can notice.
+    void on_publish_grants(const wire::Patterns& before, const wire::Patterns& after);
 
     [[nodiscard]] bool has_issues() const { return !shown_.empty(); }
     // The total over all logs. The age is the maximum.

@@ -137,23 +137,12 @@ void Engine::set_publish_grants(wire::Patterns patterns) {
     if (is_loaded_) check_publish_grants();
 }
 
-// Warns if this node lost a publish grant while it has uncopied events. Readers skip a publisher without a grant, so
-// only this node can notice.
 void Engine::check_publish_grants() {
     const wire::Patterns before = std::exchange(state_.publish_grants(), publish_grants_);
     if (before == publish_grants_) return;
     publisher_.limit_to(publish_grants_);
-    publisher_.each_log([&](const Log& log, const Copies&) {
-        state_.save_soon();
-        const std::uint64_t events = log.events_from(log.inventory.copied);
-        for (const std::string& pattern : wire::within_tenant(before, log.id.tenant))
-            if (events > 0 && !wire::covers(publish_grants_, pattern))
-                on_incident(
-                    {"withdrawn " + log.id.tenant,
-                     "tenant " + log.id.tenant + ": this node has lost its --publish for '" + pattern + "' with " +
-                         std::to_string(events) +
-                         " events uncopied. Readers get the events of those topics only while it has that grant"});
-    });
+    publisher_.each_log([&](const Log&, const Copies&) { state_.save_soon(); });
+    watch_.on_publish_grants(before, publish_grants_);
 }
 
 void Engine::update_holdings() {

@@ -137,6 +137,12 @@ TEST_F(Losses, AWithdrawnGrantIsToldToTheReaderAndThePublisher) {
     world_.run_for(2s);
     EXPECT_EQ(read(reader, resume(reader, cursor)), (Lines{"denied 1..2", "caught up"}));
     EXPECT_NE(troubles_of(publisher).find("has lost its --publish"), std::string::npos);
+    publisher.engine->set_publish_grants({"acme/b", "acme/c"});
+    world_.run_for(1s);
+    EXPECT_NE(troubles_of(publisher).find("has lost its --publish"), std::string::npos);
+    publisher.engine->set_publish_grants({"**"});
+    world_.run_for(1s);
+    EXPECT_EQ(troubles_of(publisher).find("has lost its --publish"), std::string::npos);
 }
 
 TEST_F(Losses, AnEventStopsWaitingForCopiesWhenItsGrantIsWithdrawn) {
