@@ -1,5 +1,6 @@
 // Two closed meshes that have peered, and a false gateway, on whole nodes.
 
+#include "services/admission/core/authority.hpp"
 #include "services/fabric/core/duty.hpp"
 #include "services/fabric/health_codes.hpp"
 #include "tools/sim/closed_testing.hpp"
@@ -42,6 +43,54 @@ protected:
     std::size_t office = w.init("office", "gateway", w.usual_limits());
 };
 
+// The issuer of the peered mesh signs records about members of "home".
+class LyingPeer : public Peerings {
+protected:
+    LyingPeer() {
+        peer(hub, office, {});
+        peer(office, hub, {});
+        w.run_for(20s);
+    }
+    wire::SignedCertificate certify() {
+        wire::IssuerCertificate limits = ticket(office).issuance->certificate.value;
+        limits.issuer = key.id();
+        return *wire::sign_certificate(w.authority_of(office), limits);
+    }
+    void tell(const wire::SignedRecord& record) {
+        ASSERT_TRUE(w.on(office, [&](auto& all, auto now) { return all.records.publish(record.envelope, now); }));
+        ASSERT_TRUE(w.run_until([&] { return records(hub).has(record.envelope); }, 60s));
+    }
+
+    const base::SecretKey key = *base::SecretKey::from_seed(base::Bytes(base::kIdBytes, 1));
+    const wire::SignedCertificate certificate = certify();
+    const admission::Issuer liar{key, certificate};
+};
+
+TEST_F(LyingPeer, ItsTicketDoesNotKeepARemovedMemberIn) {
+    const std::size_t db = member(hub, "db");
+    wire::AdmissionTicket forged = ticket(member(office, "db"));
+    forged.node = id(db);
+    tell(*liar.reissue(forged, world.wall()));
+    ASSERT_TRUE(remove(hub, db));
+    w.run_for(1s);
+    EXPECT_FALSE(w.services(hub).admission.is_member(id(db)));
+}
+
+TEST_F(LyingPeer, ItsRemovalDoesNotEndTheWaitForAKeeper) {
+    const std::size_t keeper = member(hub, "db");
+    world.installed(keeper).topics.keep = {"test/**"};
+    restart(keeper);
+    const auto is_known = [&] { return w.services(hub).topics.engine().state().keepers().contains(id(keeper)); };
+    ASSERT_TRUE(w.run_until(is_known, 60s));
+    w.crash(keeper);
+    ASSERT_TRUE(w.run_until([&] { return !w.services(hub).admission.is_member(id(keeper)); }, 10min));
+    tell(*liar.remove(id(keeper), nullptr, world.wall()));
+    EXPECT_TRUE(is_known());
+    ASSERT_TRUE(remove(hub, keeper));
+    w.run_for(1s);
+    EXPECT_FALSE(is_known());
+}
+
 TEST_F(Peerings, OnlyTheTypesThatWereNamedMayVisit) {
     const std::size_t db = member(hub, "db"), app = member(office, "app"), kiosk = member(office, "kiosk");
     serve(db);
@@ -74,6 +123,30 @@ TEST_F(Peerings, ANodeThatItsOwnMeshHasRemovedCannotVisit) {
         ASSERT_TRUE(std::holds_alternative<admission::Denial>(decision));
         EXPECT_EQ(std::get<admission::Denial>(decision).cause, admission::Cause::revoked);
     }
+}
+
+TEST_F(Peerings, TheRevocationOfTheirIssuerOutlastsARestartAndReachesNewMembers) {
+    const std::size_t stolen = member(office, "desk");
+    w.delegate(stolen, w.usual_limits());
+    peer(hub, office, {});
+    peer(office, hub, {});
+    const auto revocation = admission::revoke_issuer(w.authority_of(office), ticket(stolen).issuance->certificate.value,
+                                                     {}, {}, world.wall());
+    ASSERT_TRUE(
+        w.on(office, [&](auto& all, auto now) { return all.records.publish(revocation->front().envelope, now); }));
+    const auto knows = [&](std::size_t node) {
+        return records(node).is_revoked(w.authority_of(office).id(), id(stolen));
+    };
+    ASSERT_TRUE(w.run_until([&] { return knows(hub); }, 60s));
+    w.crash(office);
+    w.run_for(kSoon);
+    const std::size_t db = member(hub, "db");
+    w.run_for(kSoon);
+    EXPECT_TRUE(knows(db));
+    w.crash(db);
+    restart(hub);
+    w.run_for(kSoon);
+    EXPECT_TRUE(knows(hub));
 }
 
 TEST_F(Peerings, OneThatIsNotReachedIsAnIssue) {

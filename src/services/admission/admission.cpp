@@ -167,11 +167,13 @@ base::Result<bool> Admission::take_record(base::ByteView envelope, std::optional
     return taken;
 }
 
-void Admission::on_removal(std::function<void(const base::EndpointId&)> listener) {
-    on_record([listener = std::move(listener)](const wire::SignedRecord& record) {
+void Admission::on_removal(RemovalListener listener) {
+    on_record([this, listener = std::move(listener)](const wire::SignedRecord& record) {
+        const bool by_this_mesh = record.value.mesh == config_.mesh;
         const auto* removal = std::get_if<wire::Removal>(&record.value.content);
-        if (removal != nullptr && !removal->is_replacement) listener(removal->node);
-        if (const auto* revoked = std::get_if<wire::IssuerRevocation>(&record.value.content)) listener(revoked->issuer);
+        if (removal != nullptr && !removal->is_replacement) listener(removal->node, by_this_mesh);
+        if (const auto* revoked = std::get_if<wire::IssuerRevocation>(&record.value.content))
+            listener(revoked->issuer, by_this_mesh);
     });
 }
 
@@ -236,7 +238,7 @@ void Admission::carry_out(admission::Effects& effects) {
 
 void Admission::take_successor() {
     if (!state_.gatekeeper().is_own_void()) return;
-    if (const auto successor = state_.gatekeeper().successor_of(directory_.self()))
+    if (const auto successor = state_.gatekeeper().successor_of(directory_.self(), config_.mesh))
         (void)take_ticket(*successor, kernel_.now());
 }
 

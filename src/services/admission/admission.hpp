@@ -80,7 +80,7 @@ public:
     }
     [[nodiscard]] const base::Bytes& own_ticket() const override { return state_.own_ticket(); }
     void on_change(std::function<void()> listener) override { listeners_.push_back(std::move(listener)); }
-    void on_removal(std::function<void(const base::EndpointId&)> listener) override;
+    void on_removal(RemovalListener listener) override;
     void on_any_record(std::function<void(base::ByteView)> listener) override {
         on_record([listener = std::move(listener)](const wire::SignedRecord& record) { listener(record.envelope); });
     }

@@ -61,7 +61,7 @@ void Issuing::merge_amendments(const wire::SignedTicket& ticket) {
     if (!self || ticket.authority != certificate_->authority || !records.voiding(ticket.authority, ticket.value))
         return;
     const wire::AdmissionTicket current = with_amendments(ticket);
-    const auto successor = gatekeeper().successor_of(current.node);
+    const auto successor = gatekeeper().successor_of(current.node, config_.mesh);
     if (records.voiding(ticket.authority, current) || (successor && !wire::is_behind(successor->value, current)))
         return;
     if (admission::has_expired(admission::lapses_unix_s(current), wall()) || !self->check_clock(current, wall()))
@@ -92,7 +92,7 @@ void Issuing::on_removal(const wire::SignedRecord& record, const wire::Removal& 
 // Keeps the time at which the member was last seen, because it may be away.
 void Issuing::note_successor(const base::EndpointId& node) {
     const admission::RosterEntry* member = roster_.find(node);
-    const auto ticket = gatekeeper().successor_of(node);
+    const auto ticket = gatekeeper().successor_of(node, config_.mesh);
     if (member == nullptr || !ticket) return;
     const std::uint64_t last_seen_unix_s = member->last_seen_unix_s;
     const admission::Roster::Change change = roster_.note(*ticket, ticket->value.types.front(), {}, wall());

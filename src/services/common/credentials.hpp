@@ -25,8 +25,10 @@ public:
     [[nodiscard]] virtual const base::Bytes& own_ticket() const = 0;
     // `listener` is called after the authority, this node's ticket, a peering or is_catching_up() changes.
     virtual void on_change(std::function<void()> listener) = 0;
-    // `listener` is called for each member that an issuer removes, even if that member is offline.
-    virtual void on_removal(std::function<void(const base::EndpointId&)> listener) = 0;
+    // `listener` is called for each node that this mesh or a peered one removes, even if that node is offline. A peered
+    // mesh can name any id, so its removals must not affect members of this one.
+    using RemovalListener = std::function<void(const base::EndpointId& node, bool by_this_mesh)>;
+    virtual void on_removal(RemovalListener listener) = 0;
 
     // `listener` is called with the envelope of each new record (services/admission/wire/mesh_record.hpp).
     virtual void on_any_record(std::function<void(base::ByteView)> listener) = 0;

@@ -11,7 +11,7 @@ public:
     [[nodiscard]] std::optional<base::EndpointId> authority() const override { return std::nullopt; }
     [[nodiscard]] const base::Bytes& own_ticket() const override { return none_; }
     void on_change(std::function<void()>) override {}
-    void on_removal(std::function<void(const base::EndpointId&)>) override {}
+    void on_removal(RemovalListener) override {}
     void on_any_record(std::function<void(base::ByteView)>) override {}
     [[nodiscard]] std::vector<base::EndpointId> hosts_called(const std::string&) const override { return {}; }
     [[nodiscard]] bool is_member(const base::EndpointId&) const override { return true; }

@@ -46,8 +46,10 @@ Topics::Topics(const node::Context& context, transport::StreamTable& table, cons
         for (const base::EndpointId& visitor : visitors)
             engine_.on_peer_changed(visitor);
     });
-    credentials_.on_removal([this](const base::EndpointId& node) {
-        if (!credentials_.is_member(node)) engine_.forget_keeper(node);
+    credentials_.on_removal([this](const base::EndpointId& node, bool by_this_mesh) {
+        const auto keeper = engine_.state().keepers().find(node);
+        const bool is_remote = keeper != engine_.state().keepers().end() && keeper->second.is_remote;
+        if (!credentials_.is_member(node) && (by_this_mesh || is_remote)) engine_.forget_keeper(node);
         is_stale_ = true;  // It may have been the last seed.
     });
 }

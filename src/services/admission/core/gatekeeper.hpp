@@ -74,8 +74,9 @@ public:
     // Verifies and stores a record from any source. `learned` is when this node first received it. Returns false if it
     // is known, outdated or expired. Fails if it is invalid or its authority is not trusted.
     base::Result<bool> take_record(base::ByteView envelope, base::WallTime learned, base::WallTime wall, Effects& out);
-    // Returns the node's newest ticket among those that records carry, if it is valid apart from its expiry.
-    [[nodiscard]] std::optional<wire::SignedTicket> successor_of(const base::EndpointId& node);
+    // Returns the node's newest ticket among those that the records of `mesh` carry, if it is valid apart from its
+    // expiry. A peered mesh can sign a ticket for any id, so its records say nothing about a member of this one.
+    [[nodiscard]] std::optional<wire::SignedTicket> successor_of(const base::EndpointId& node, std::string_view mesh);
     // Validates an issuer-signed member ticket, ignoring its expiry.
     [[nodiscard]] tl::expected<wire::SignedTicket, Denial> examine_renewable(const base::EndpointId& node,
                                                                              base::ByteView ticket);

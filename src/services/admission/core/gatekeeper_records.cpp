@@ -49,7 +49,7 @@ void Gatekeeper::expel_voided(const std::optional<base::EndpointId>& node, Effec
 }
 
 bool Gatekeeper::move_to_successor(const Holder& holder, HolderEntry& entry, const wire::AdmissionTicket& ticket) {
-    const auto next = successor_of(holder.id);
+    const auto next = successor_of(holder.id, ticket.mesh);
     if (!next || ticket.principal || next->value.types.front() != entry.type ||
         !wire::check_within({{entry.type}, ticket.topics, ticket.control}, next->value.rights()))
         return false;
@@ -59,10 +59,11 @@ bool Gatekeeper::move_to_successor(const Holder& holder, HolderEntry& entry, con
 }
 
 // The newest is examined first, because each examination reads all of the node's records.
-std::optional<wire::SignedTicket> Gatekeeper::successor_of(const base::EndpointId& node) {
+std::optional<wire::SignedTicket> Gatekeeper::successor_of(const base::EndpointId& node, std::string_view mesh) {
     std::vector<std::pair<wire::SignedTicket, const wire::SignedRecord*>> offered;
     for (const KeptRecord* kept : records_.removals_of(node))
-        if (auto ticket = wire::read_ticket(std::get<wire::Removal>(kept->record.value.content).successor))
+        if (auto ticket = wire::read_ticket(std::get<wire::Removal>(kept->record.value.content).successor);
+            ticket && kept->record.value.mesh == mesh)
             offered.emplace_back(std::move(*ticket), &kept->record);
     std::ranges::stable_sort(offered, std::greater(), [](const auto& one) { return one.first.value.decided(); });
     for (const auto& [unchecked, record] : offered) {

@@ -189,7 +189,8 @@ base::Result<wire::SignedRecord> Issuer::amend(wire::AdmissionTicket ticket, con
     issuance.certificate = certificate_;
     // A revocation has kept the node only as it was then. From now on this issuer answers for it.
     for (const KeptRecord* kept : records.all())
-        if (const auto* revocation = std::get_if<wire::IssuerRevocation>(&kept->record.value.content))
+        if (const auto* revocation = std::get_if<wire::IssuerRevocation>(&kept->record.value.content);
+            revocation != nullptr && kept->record.authority == certificate_.authority)
             std::erase(issuance.sponsors, wire::first_eight(revocation->issuer.view()));
     const wire::DecisionTimes before = ticket.decided();
     const auto after = [&](std::uint64_t unix_ms) { return std::max(wall.unix_ms, unix_ms + 1); };

@@ -175,6 +175,9 @@ std::vector<const KeptRecord*> Records::all() const {
     };
     append(revocations_);
     append(peerings_);
+    // A record of a peered mesh is trusted only once the peering is known.
+    std::ranges::stable_partition(records,
+                                  [&](const KeptRecord* kept) { return !peerings_.contains(kept->record.value.mesh); });
     append(removals_);
     return records;
 }

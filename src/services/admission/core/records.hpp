@@ -65,7 +65,8 @@ public:
     [[nodiscard]] const wire::Peering* peering(std::string_view mesh) const;
     // Keyed by mesh. Includes peerings that have ended.
     [[nodiscard]] const std::map<std::string, KeptRecord, std::less<>>& peerings() const { return peerings_; }
-    // Returns all records in an order in which another node can apply them: revocations, peerings, removals.
+    // Returns all records in an order in which another node can apply them: this mesh's revocations, peerings,
+    // revocations of peered meshes, removals.
     [[nodiscard]] std::vector<const KeptRecord*> all() const;
     [[nodiscard]] std::size_t size() const { return ids_.size(); }
     // Changes whenever the records do.

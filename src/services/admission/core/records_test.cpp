@@ -191,6 +191,17 @@ TEST(Issuer, AnAmendmentReplacesTheTicketButUndoesNoRemoval) {
         TestIssuer(102, {"sensor"}).it().amend(before, {.type = "sensor"}, records_with({}), testing::wall(1h)));
 }
 
+TEST(Issuer, ARevocationByAnotherAuthorityTakesNoSponsorOutOfAnAmendedTicket) {
+    const TestIssuer stolen(100), other(101);
+    const auto revocation_by = [&](const base::SecretKey& authority) {
+        return records_with(*revoke_issuer(authority, stolen.certificate.value, {}, {}, testing::wall(1h)));
+    };
+    const wire::SignedRecord amendment =
+        *other.it().amend(stolen.admit(testing::id(1)), {"attic"}, revocation_by(testing::key(77)), testing::wall(1h));
+    EXPECT_TRUE(is_void(revocation_by(testing::authority()),
+                        wire::read_ticket(std::get<wire::Removal>(amendment.value.content).successor)->value));
+}
+
 TEST(Issuer, WithAClockThatIsFarBehindItAmendsNothing) {
     const TestIssuer one(100);
     const base::WallTime year_ago{testing::wall(1h).unix_ms - 365 * 86'400'000ULL};
