@@ -50,10 +50,10 @@ void CopyWatch::on_incident(const Incident& incident) {
 
 void CopyWatch::on_publish_grants(const wire::Patterns& before, const wire::Patterns& after) {
     const std::string prefix = "withdrawn ";
-    const auto is_over = [&](const auto& entry) {
+    std::erase_if(incidents_, [&](const auto& entry) {
         return entry.first.starts_with(prefix) && wire::covers(after, entry.first.substr(prefix.size()));
-    };
-    if (std::erase_if(incidents_, is_over) > 0) look_now();
+    });
+    look_now();
     publisher_.each_log([&](const Log& log, const Copies&) {
         const std::uint64_t events = log.events_from(log.inventory.copied);
         for (const std::string& pattern : wire::within_tenant(before, log.id.tenant))
@@ -87,6 +87,16 @@ bool CopyWatch::add_own_logs(Issues& issues) const {
             issues["denied in " + log.id.tenant] =
                 "the keepers have left out events of " + base::printable(denied.front()) +
                 ", because this node may not publish them there. Have that granted, or purge them here";
+        const std::uint64_t earlier = copies.confirmed_earlier();
+        const std::uint64_t uncopied = lack.uncopied - std::min(lack.uncopied, earlier);
+        if (lack.uncopied > 0 && !state_.may_publish(log.id.tenant)) {  // No keeper reads such a publisher.
+            if (uncopied > 0)
+                issues["copies of " + log.id.tenant] =
+                    "tenant " + log.id.tenant + ": " + std::to_string(uncopied) +
+                    " events are on no keeper, because this node has no --publish for the tenant. Have that granted "
+                    "again, or purge them here";
+            return;
+        }
         const std::uint64_t age_ms = copies.age_ms(copies.reached_by(copies.wanted()));
         if (std::cmp_less(age_ms, base::in_ms(kCopyPatience))) return;
         std::string text = "tenant " + log.id.tenant + ": " + std::to_string(lack.under_copied) + " events are on ";
@@ -94,10 +104,10 @@ bool CopyWatch::add_own_logs(Issues& issues) const {
                                                    : "fewer than " + std::to_string(copies.wanted()) + " keepers, " +
                                                          std::to_string(lack.uncopied) + " of them on none";
         text += "; the oldest has waited for " + std::to_string(age_ms / 60'000) + " min";
-        if (const std::uint64_t earlier = copies.confirmed_earlier(); earlier > 0)
+        if (earlier > 0)
             text = "tenant " + log.id.tenant + ": a keeper has not answered since this node started. " +
-                   std::to_string(lack.uncopied - std::min(lack.uncopied, earlier)) + " events are on no keeper, and " +
-                   std::to_string(earlier) + " were confirmed before";
+                   std::to_string(uncopied) + " events are on no keeper, and " + std::to_string(earlier) +
+                   " were confirmed before";
         issues["copies of " + log.id.tenant] = text + ". See 'grapevine topics' for the keepers";
     });
     return waits;

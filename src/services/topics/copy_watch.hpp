@@ -3,7 +3,7 @@
 // Raises health issues when events have too few copies or were lost. An issue is raised:
 //
 //  1. on a publisher, when events have had fewer copies than it wants (copies.hpp) for kCopyPatience, or when a
-//     keeper that is present has not confirmed them for as long, or has left them out for lack of a grant;
+//     keeper that is present has not confirmed them for as long; at once if the cause is the lack of a grant;
 //  2. on a keeper, when another keeper of its tenants has been absent for as long, or when it has lost events or has a
 //     hole. If no node has those events, the issue is cleared after kIncidentShownFor; the metric stays;
 //  3. for an incident, such as a damaged file, for kIncidentShownFor;

@@ -121,7 +121,7 @@ void Engine::on_loaded() {
     retire_unkept();
     find_sole_copies();
     check_publish_grants();
-    if (!holdings_.all().empty()) watch_.look_soon();
+    if (!holdings_.all().empty()) watch_.look_now();
     update_holdings();
     if (config_.keep.empty() || is_draining_) return;
     for (const auto& [id, log] : store_.logs())

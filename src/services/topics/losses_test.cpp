@@ -145,6 +145,21 @@ TEST_F(Losses, AWithdrawnGrantIsToldToTheReaderAndThePublisher) {
     EXPECT_EQ(troubles_of(publisher).find("has lost its --publish"), std::string::npos);
 }
 
+TEST_F(Losses, APublisherWithoutAGrantNamesThatCauseAfterARestart) {
+    World::Node &keeper = start_keeper(), &publisher = start();
+    publish(publisher, {"copied"});
+    retire(keeper);
+    publish(publisher, {"not copied"});
+    for (int life = 0; life < 2; ++life) {
+        retire(publisher);
+        world_.start(publisher);
+        publisher.engine->set_publish_grants({});
+    }
+    world_.run_for(1s);
+    EXPECT_NE(troubles_of(publisher).find(" 1 events are on no keeper, because this node has no --publish"),
+              std::string::npos);
+}
+
 TEST_F(Losses, AnEventStopsWaitingForCopiesWhenItsGrantIsWithdrawn) {
     World::Node& publisher = start();
     publish(publisher, {"withdrawn"}, "acme/a", 1);
