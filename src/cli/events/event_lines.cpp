@@ -145,4 +145,8 @@ int EventLines::closing_code() const {
     return is_incomplete_ || is_cut_short ? cli::exit_code(cli::Exit::not_ready) : 0;
 }
 
+std::string awaited_words(const boost::json::object& row) {
+    return (text_in(row, "holder").empty() ? "" : shown_in(row, "holder") + ": ") + shown_in(row, "why");
+}
+
 }  // namespace grapevine::apps

@@ -49,4 +49,7 @@ private:
     std::optional<int> code_;
 };
 
+// Describes a row of the lists "unanswered" and "waiting_for". Its holder is empty if it is about a whole mesh.
+std::string awaited_words(const boost::json::object& row);
+
 }  // namespace grapevine::apps

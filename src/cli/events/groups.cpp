@@ -23,7 +23,7 @@ std::string members_text(std::vector<std::string> members) {
 
 std::string groups_text(const boost::json::object& answer) {
     for (const boost::json::object* row : objects_in(answer, "unanswered"))
-        cli::complain("there may be more: " + shown_in(*row, "holder") + ": " + shown_in(*row, "why"));
+        cli::complain("there may be more: " + awaited_words(*row));
     std::vector<std::vector<Cell>> rows;
     for (const boost::json::object* row : objects_in(answer, "groups")) {
         const auto count = [&](std::string_view key) { return Cell{std::to_string(number_in(*row, key))}; };

@@ -4,6 +4,7 @@
 
 #include "api/toolkit/json.hpp"
 #include "cli/command.hpp"
+#include "cli/events/event_lines.hpp"
 #include "cli/shared/json_rows.hpp"
 #include "cli/shared/numbers.hpp"
 #include "cli/shared/query.hpp"
@@ -30,10 +31,6 @@ Cell size_cell(const boost::json::object& row) {
 void add_table(std::string& out, std::vector<Column> columns, TopicRows rows) {
     if (rows.empty()) return;
     out += (out.empty() ? "" : "\n") + table_text(inspect_terminal(io::kStdout), std::move(columns), std::move(rows));
-}
-
-std::string awaited_words(const boost::json::object& row) {
-    return (text_in(row, "holder").empty() ? "" : shown_in(row, "holder") + ": ") + shown_in(row, "why");
 }
 
 std::string shortfall_words(const boost::json::object& row) {

@@ -42,6 +42,8 @@ boost::json::array unanswered(const NodeView& view, Topics& service, const topic
     for (const auto& [id, keeper] : service.engine().state().keepers())
         if (!keeper.is_remote && !report.answers.contains(id) && keeper.keeps.may_match({&pattern, 1}))
             awaited.push_back({id, "this keeper is away"});
+    for (std::string& why : service.unreached({pattern}))
+        awaited.push_back({std::nullopt, std::move(why)});
     return json_of(view, awaited);
 }
 

@@ -52,6 +52,7 @@ public:
         return grants_.may_anywhere(right, pattern).has_value();
     }
     [[nodiscard]] const topics::Engine& engine() const { return engine_; }
+    [[nodiscard]] std::vector<std::string> unreached(const wire::Patterns& patterns) const override;
     [[nodiscard]] std::uint64_t unix_ms() const override;
 
 private:
@@ -120,7 +121,6 @@ private:
     [[nodiscard]] bool is_leaf() const override { return context_.config.is_leaf; }
     void introduce(const topics::HolderInfo& holder) override { finder_.introduce(holder); }
     [[nodiscard]] bool is_parent(const base::EndpointId& peer) const;
-    [[nodiscard]] std::vector<std::string> unreached(const wire::Patterns& patterns) const override;
     [[nodiscard]] bool is_alone() const override { return is_alone_; }
     [[nodiscard]] base::Status may(const base::EndpointId& peer, wire::TopicRight right,
                                    std::string_view pattern) override {
