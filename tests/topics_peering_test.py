@@ -247,6 +247,33 @@ def removals_are_known_again_after_a_new_peering(home):
         cli.wait_until(lambda: removals() == 2, 60, "it is told of removals while it admits the nodes of that mesh")
 
 
+def a_change_of_the_authority_ends_no_peering_unasked(home):
+    with Hosts(home) as hosts:
+        farm, city = peered(hosts)
+        old = farm.ask("members")["authority"]
+        (home / "new").mkdir()
+        new = cli.run(home, "mesh", "create", "farm", "--out", home / "new")[1].strip()
+        farm.say("call", "trust", f"authority={new}")
+        farm.say("mesh", "delegate", "--authority", home / "new" / "farm.authority")
+        cli.wait_until(lambda: farm.ask("members")["authority"] == new, 30, "the issuer has a ticket of the new authority")
+        code, _, err = farm.run("call", "distrust", f"authority={old}")
+        assert code == 1 and "the peering with city" in err, (code, err)
+        farm.say("peer", city.say("peers", "--card"), "--visit", "*")
+        farm.say("call", "distrust", f"authority={old}")
+        city.say("peer", farm.say("peers", "--card"), "--visit", "*")
+        cli.wait_until(lambda: city.run("request", farm.name, "hello")[0] == 0, 60, "the other mesh still visits")
+
+
+def a_listing_of_groups_names_a_mesh_that_is_not_heard(home):
+    with Hosts(home) as hosts:
+        farm, city = peered(hosts, keeper="farm")
+        cli.wait_until(lambda: city.run("groups", "acme/**")[0] == 0, 60, "the listing is complete")
+        assert farm.program.end() == 0 and city.program.end() == 0
+        city.start("node")
+        code, _, err = city.run("groups", "acme/**")
+        assert code == 3 and "the peered mesh farm" in err, (code, err)
+
+
 def a_connection_to_a_node_that_an_issuers_removal_spares_stays(home):
     backend, ports, authority = Backend(), (free_address(), free_address()), home / "farm.authority"
     with Hosts(home) as hosts:
@@ -281,4 +308,5 @@ if __name__ == "__main__":
                        a_peer_reaches_neither_a_third_mesh_nor_its_groups, a_narrowed_peering_ends_a_forwarded_connection,
                        a_leaf_and_a_program_stay_connected_to_the_other_mesh_across_renewals, the_readers_of_a_removed_node_end,
                        a_connection_to_a_removed_node_of_the_other_mesh_is_reset, a_connection_to_a_node_that_an_issuers_removal_spares_stays,
-                       removals_are_known_again_after_a_new_peering]))
+                       removals_are_known_again_after_a_new_peering, a_change_of_the_authority_ends_no_peering_unasked,
+                       a_listing_of_groups_names_a_mesh_that_is_not_heard]))

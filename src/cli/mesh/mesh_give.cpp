@@ -145,9 +145,9 @@ Command mesh_distrust_command() {
         .summary = "make a running node stop accepting the tickets of an authority",
         .details =
             "The last step of changing a mesh's authority. Refused while the node's own ticket is of this "
-            "authority, and, without --force, while other members use its tickets.",
+            "authority, and, without --force, while other members use its tickets or a peering was made under it.",
         .codes = kTrustCodes,
-        .flags = {kToFlag, kJsonFlag, {"--force", cli::Arity::none, "", "expel the members that have no other ticket"}},
+        .flags = {kToFlag, kJsonFlag, {"--force", cli::Arity::none, "", "expel those members, and end those peerings"}},
         .run = [](const cli::Parsed& parsed) {
             return tell_trust(parsed, {{"op", "distrust"}, {"force", parsed.has("--force")}});
         }};

@@ -98,6 +98,11 @@ CallResult distrust(const Call& call) {
             return base::fail("authority: " + std::to_string(members.size()) +
                               " members still use its tickets and would be expelled: " +
                               first_names(call.use<Issuing>(), members) + "; give them new tickets first, or force it");
+        for (const auto& [mesh, kept] : admission.state().gatekeeper().records().peerings())
+            if (kept.record.authority == *authority && admission.peering(mesh) != nullptr)
+                return base::fail("authority: the peering with " + mesh +
+                                  " was made under it and would end; type 'grapevine peer' again at an issuer of the "
+                                  "new authority first, or force it");
     }
     return admission_after(call, admission.distrust(*authority, call.now()));
 }
@@ -150,7 +155,8 @@ std::vector<Operation> admission_operations() {
          {"distrust",
           "stop accepting the tickets of an authority",
           changes_locally,
-          {P::text("authority", "its public id").required(), P::flag("force", "even if members are expelled")},
+          {P::text("authority", "its public id").required(),
+           P::flag("force", "even if members are expelled, or peerings end")},
           "closed, authority, second_authority, ticket, control, is_issuer, present_issuers[]",
           distrust}});
     return all;
