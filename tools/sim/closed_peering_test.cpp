@@ -149,6 +149,51 @@ TEST_F(Peerings, TheRevocationOfTheirIssuerOutlastsARestartAndReachesNewMembers)
     EXPECT_TRUE(knows(hub));
 }
 
+TEST_F(Peerings, ALeafThatGetsARevocationBeforeThePeeringThatIsSignedAgainKeepsItsRemovals) {
+    const std::size_t other = second_issuer(), sensor = leaf(other), app = member(office, "app");
+    peer(hub, office, {});
+    peer(office, hub, {});
+    ASSERT_TRUE(remove(office, app));
+    const auto knows = [&] { return !records(sensor).removals_of(id(app)).empty(); };
+    ASSERT_TRUE(w.run_until(knows, 60s));
+    w.crash(hub);
+    ASSERT_TRUE(
+        w.run_until([&] { return world.stack(sensor).node().mesh_neighbors() == std::vector{id(other)}; }, 5min));
+    w.run_for(kSoon);
+    const auto signed_records =
+        admission::revoke_issuer(w.authority_of(hub), ticket(hub).issuance->certificate.value, {ticket(sensor)},
+                                 {records(other).peerings().at("office").record.value}, world.wall());
+    ASSERT_TRUE(
+        w.on(sensor, [&](auto& all, auto) { return all.admission.take_record(signed_records->back().envelope); }));
+    ASSERT_FALSE(knows());
+    for (const wire::SignedRecord& record : *signed_records)
+        ASSERT_TRUE(w.on(other, [&](auto& all, auto now) { return all.records.publish(record.envelope, now); }));
+    EXPECT_TRUE(w.run_until(knows, 1s));
+}
+
+TEST_F(Peerings, ALeafGetsTheRemovalsThatItMissedWhenItAttachesOnAnOldSession) {
+    const std::size_t second = member(hub, "gateway"), stolen = member(hub), sensor = leaf(hub);
+    w.delegate(second, w.usual_limits());
+    w.run_for(kSoon);
+    const auto parent = [&] { return world.stack(sensor).node().mesh_neighbors(); };
+    const std::size_t first = *world.find(parent().at(0)), other = first == hub ? second : hub;
+    serve(other);
+    delivery::Submission message;
+    message.target.name = id(other).hex();
+    const auto talk = [&] {
+        EXPECT_TRUE(w.on(sensor, [&](auto& all, auto now) { return all.delivery.submit(message, now); }));
+        w.run_for(1s);
+    };
+    talk();
+    w.crash(first);
+    w.crash(stolen);
+    ASSERT_TRUE(remove(other, stolen));
+    for (int turn = 0; turn < 300 && parent() != std::vector{id(other)}; ++turn)
+        talk();
+    ASSERT_EQ(parent(), std::vector{id(other)});
+    EXPECT_TRUE(w.run_until([&] { return !records(sensor).removals_of(id(stolen)).empty(); }, 1s));
+}
+
 TEST_F(Peerings, OneThatIsNotReachedIsAnIssue) {
     const auto has_issue = [&](std::size_t node, std::string_view mesh) {
         return world.process(node).health.find(services::kFabricCutOff, mesh) != nullptr;

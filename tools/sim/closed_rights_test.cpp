@@ -1,6 +1,7 @@
 // Host names, changes of rights, and what one member's word is worth, on whole nodes.
 
 #include "host/stack/state/saved_admission.hpp"
+#include "services/admission/health_codes.hpp"
 #include "services/common/access_rules.hpp"
 #include "tools/sim/closed_testing.hpp"
 
@@ -160,26 +161,30 @@ TEST_F(MemberRights, ANameIsNeitherAnotherMembersNorATypeNorTheMesh) {
 }
 
 TEST_F(MemberRights, TheTicketOfALeafMakesNoFullMember) {
-    const std::size_t sensor = w.join(w.invite(hub, {.type = "sensor", .is_leaf = true}));
-    ASSERT_EQ(verdict(sensor), wire::Verdict::granted);
-    restart(sensor);
-    ASSERT_TRUE(w.run_until([&] { return world.stack(sensor).has_neighbor(); }, kSoon));
+    const std::size_t sensor = leaf(hub);
     world.on_configure([](std::size_t, stack::Config& config) { config.mesh->is_leaf = false; });
     restart(sensor);
     EXPECT_FALSE(w.run_until([&] { return w.knows(hub, sensor) || world.stack(hub).has_neighbor(); }, 1min));
 }
 
 TEST_F(MemberRights, AHubOfLeavesThatWasOffSignsTicketsThatAreValid) {
-    const std::size_t sensor = w.join(w.invite(hub, {.type = "sensor", .is_leaf = true}));
-    ASSERT_EQ(verdict(sensor), wire::Verdict::granted);
-    restart(sensor);
-    ASSERT_TRUE(w.run_until([&] { return world.stack(sensor).has_neighbor(); }, kSoon));
+    const std::size_t sensor = leaf(hub);
     w.crash(hub);
     w.crash(sensor);
     world.skip(std::chrono::days(3));
     world.start(hub);
     world.start(sensor);
     EXPECT_TRUE(w.run_until([&] { return ticket(sensor).expires_unix_s > world.wall().unix_ms / 1000; }, 1min));
+}
+
+TEST_F(MemberRights, AFileOfRecordsThatCannotBeReadIsAnIssueAndIsNeverWritten) {
+    const base::Bytes huge((64U << 20U) + 1);
+    EXPECT_FALSE(stack::write_stored(w.disk(hub), services::kRecordsStore, huge));
+    w.crash(hub);
+    w.disk(hub).contents["records"] = base::as_text(huge);
+    world.start(hub);
+    w.run_for(kSoon);
+    EXPECT_NE(world.process(hub).health.find(services::kAdmissionFile, "records"), nullptr);
 }
 
 TEST_F(MemberRights, OneMemberCannotDirectPlainHttpToAnAddressOfItsChoice) {

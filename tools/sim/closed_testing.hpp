@@ -22,6 +22,13 @@ protected:
         EXPECT_TRUE(meet(node, issuer, kSoon));
         return node;
     }
+    std::size_t leaf(std::size_t issuer) {
+        const std::size_t node = w.join(w.invite(issuer, {.type = "sensor", .is_leaf = true}));
+        EXPECT_EQ(verdict(node), wire::Verdict::granted);
+        restart(node);
+        EXPECT_TRUE(w.run_until([&] { return world.stack(node).has_neighbor(); }, kSoon));
+        return node;
+    }
     std::size_t second_issuer() {
         const std::size_t node = member(hub);
         w.delegate(node, w.usual_limits());

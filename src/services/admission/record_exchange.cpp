@@ -40,7 +40,9 @@ RecordExchange::RecordExchange(const node::Context& context, node::Overlay& over
       restored_(kRestoredStore, context.config.admission, report_) {
     admission.on_record([this](const wire::SignedRecord& record) {
         stored_.save_by(kernel_.now() + kGatherFor);
-        if (record.value.mesh == config_.mesh) on_own_record(record.value);
+        if (record.value.mesh != config_.mesh) return;
+        on_own_record(record.value);
+        if (!std::holds_alternative<wire::Removal>(record.value.content)) ask_neighbors();
     });
 }
 
@@ -59,6 +61,18 @@ void RecordExchange::finish_restore(base::TimePoint now) {
 }
 
 void RecordExchange::check_health(telemetry::HealthBoard& board, base::TimePoint now) const {
+    for (const auto& [mesh, kept] : records().peerings()) {
+        const std::string subject = "mesh " + mesh;
+        if (!records().is_full(mesh))
+            board.clear(kAdmissionFile, subject);
+        else
+            board.raise(kAdmissionFile, subject,
+                        "the peered " + subject +
+                            " has sent as many records as this node keeps, so nodes that it "
+                            "removes from now on can still visit. If one of its issuers was stolen, have that revoked; "
+                            "otherwise end the peering",
+                        now);
+    }
     if (!admission_.is_catching_up()) return void(board.clear(kCatchingUp));
     board.raise(kCatchingUp, "",
                 "this node was restored and may not know who was removed or has lost rights, so it signs no tickets, "
@@ -87,7 +101,7 @@ base::Status RecordExchange::publish(base::ByteView envelope, base::TimePoint no
     overlay_.broadcast_on(overlay_.mesh_swarm(), {envelope.begin(), envelope.end()});
     if (config_.is_leaf)
         for (const base::EndpointId& parent : kernel_.mesh_neighbors())
-            offer(parent, {}, node::SessionChoice::existing);
+            offer_to_member(parent, false, node::SessionChoice::existing);
     const base::Status saved = save();
     return saved ? saved
                  : base::fail(saved.error().code, "the record was broadcast, but not saved: " + saved.error().message);
@@ -141,7 +155,26 @@ void RecordExchange::offer(const base::EndpointId& peer, Offer offer, node::Sess
 
 void RecordExchange::on_peer_up(const node::Peer& peer, base::TimePoint, node::Work&) {
     if (peer.standing == node::PeerRole::member && records().size() > 0)
-        offer(peer.id, {}, node::SessionChoice::existing);
+        offer_to_member(peer.id, false, node::SessionChoice::existing);
+}
+
+// A leaf's directory is empty without a parent, so it changes whenever the parent does.
+void RecordExchange::on_directory_changed(const directory::Effects&) {
+    if (!config_.is_leaf || !admission_.authority() || parent_ == kernel_.mesh_neighbors()) return;
+    parent_ = kernel_.mesh_neighbors();
+    ask_neighbors();
+}
+
+void RecordExchange::ask_neighbors() {
+    for (const base::EndpointId& neighbor : kernel_.mesh_neighbors())
+        offer_to_member(neighbor, true, node::SessionChoice::any);
+}
+
+// One at a time, so that no record is sent twice.
+void RecordExchange::offer_to_member(const base::EndpointId& peer, bool wants_offer, node::SessionChoice session) {
+    const auto [next, is_new] = to_members_.try_emplace(peer);
+    if (is_new) return offer(peer, {{}, {}, wants_offer}, session);
+    next->second = {true, next->second.wants_offer || wants_offer};
 }
 
 // Whether this node is a gateway is checked when the offer is due, because the record may be the one that makes it one.
@@ -201,6 +234,9 @@ void RecordExchange::on_offer(const node::Peer& from, node::ExchangeId exchange,
         return work_.tell(node::EndExchange{exchange, node::EndCause::refused});
     if (offer.wants_offer && is_of_peer && visitor->type == node::kGatewayType) offer_soon(offer.mesh);
     if (offer.fingerprint == fingerprint(offer.mesh)) return work_.tell(node::EndExchange{exchange});
+    if (offer.wants_offer && from.standing == node::PeerRole::member)
+        offer_to_member(from.id, false, node::SessionChoice::existing);
+    if (offer.fingerprint == 0) return work_.tell(node::EndExchange{exchange});  // It has no records.
     wire::KnownRecords known;
     for (const admission::KeptRecord* kept : records_of(offer.mesh))
         if (known.ids.size() < wire::kKnownRecordsMax) known.ids.push_back(kept->id);
@@ -241,14 +277,20 @@ void RecordExchange::on_page(node::ExchangeId exchange, bool& has_news, const wi
 
 void RecordExchange::on_exchange_over(const base::EndpointId& peer, node::ExchangeId exchange, std::string_view error,
                                       base::TimePoint now, node::Work&) {
-    if (const auto offered = offers_.extract(exchange); !offered.empty() && error.empty()) {
+    const auto offered = offers_.extract(exchange);
+    if (!offered.empty() && offered.mapped().other_mesh.empty()) {
+        const Next next = to_members_.extract(peer).mapped();
+        if (next.is_due) offer_to_member(peer, next.wants_offer, node::SessionChoice::existing);
+    } else if (!offered.empty() && error.empty()) {
         const auto due = due_.find(offered.mapped().other_mesh);
         if (due != due_.end() && due->second.round == offered.mapped().round)
             due->second = {now + kOfferEvery, kOfferAgainMax, false, due->second.round};
     }
     if (const auto fetched = fetches_.extract(exchange); fetched.empty() || !fetched.mapped()) return;
+    // Many records on a slow link take longer than one exchange may.
+    if (!error.empty() && admission_.is_member(peer)) offer_to_member(peer, true, node::SessionChoice::existing);
     for (const base::EndpointId& neighbor : kernel_.mesh_neighbors())
-        if (neighbor != peer) offer(neighbor, {}, node::SessionChoice::any);
+        if (neighbor != peer) offer_to_member(neighbor, false, node::SessionChoice::any);
 }
 
 }  // namespace grapevine::services

@@ -6,7 +6,9 @@
 //  1. A record that begins at this node is broadcast on the mesh's swarm.
 //  2. On each new session, members compare fingerprints and send what the other lacks
 //     (services/admission/wire/admission_messages.hpp). That repairs what gossip has missed. A node that learns
-//     something this way offers it to its neighbours.
+//     something this way offers it to its neighbours. A node also asks its neighbours for an offer when it may have
+//     missed something on a session that goes on: a leaf when it attaches, and any node after a revocation or a
+//     peering, which changes whose records it takes.
 //  3. Gateways offer what their mesh has decided about its own members to a gateway of each peered mesh: at each
 //     change, and every kOfferEvery. So a removed node cannot visit either. They go on when this mesh ends the peering,
 //     because the other may still admit its nodes.
@@ -50,6 +52,10 @@ private:
         bool wants_offer = false;
         std::uint64_t round = 0;
     };
+    // What is to follow the open offer to a member.
+    struct Next {
+        bool is_due = false, wants_offer = false;
+    };
     // The next offer to a peered mesh.
     struct Due {
         base::TimePoint at{};
@@ -64,6 +70,7 @@ private:
     void on_leave() override;
     void check_health(telemetry::HealthBoard& board, base::TimePoint now) const override;
     void on_peer_up(const node::Peer& peer, base::TimePoint now, node::Work& work) override;
+    void on_directory_changed(const directory::Effects& changes) override;
     [[nodiscard]] std::optional<node::Terms> terms(const wire::MeshFrame& frame) const override;
     void on_frame(const node::Peer& from, node::ExchangeId exchange, wire::MeshFrame& frame, base::TimePoint now,
                   node::Work& work) override;
@@ -78,6 +85,8 @@ private:
     [[nodiscard]] std::vector<const admission::KeptRecord*> records_of(std::string_view mesh) const;
     [[nodiscard]] std::uint64_t fingerprint(std::string_view mesh) const;
     void offer(const base::EndpointId& peer, Offer offer, node::SessionChoice session);
+    void offer_to_member(const base::EndpointId& peer, bool wants_offer, node::SessionChoice session);
+    void ask_neighbors();
     void offer_to_mesh(const std::string& mesh, Due& due);
     Due& offer_soon(const std::string& mesh);
     void on_own_record(const wire::MeshRecord& record);
@@ -98,7 +107,9 @@ private:
     // One entry for each open exchange, which the sessions limit.
     std::map<node::ExchangeId, Offer> offers_;
     std::map<node::ExchangeId, bool> fetches_;  // True once a new record was received.
-    std::map<std::string, Due> due_;            // By peered mesh; only on a gateway.
+    std::map<base::EndpointId, Next> to_members_;
+    std::vector<base::EndpointId> parent_;  // Only on a leaf.
+    std::map<std::string, Due> due_;        // By peered mesh; only on a gateway.
 };
 
 }  // namespace grapevine::services

@@ -128,8 +128,12 @@ void add_kept_visits(const Files& files, Preference& preference, const Warn& war
 }
 
 void add_stores(const Files& files, const Warn& warn, node::AdmissionConfig& config) {
-    for (const std::string_view name : services::kStores)
-        if (auto value = kept_value(read_stored(files, name), warn)) config.kept.emplace(name, std::move(*value));
+    for (const std::string_view name : services::kStores) {
+        auto value = read_stored(files, name);
+        if (!value && value.error().code == base::ErrorCode::not_found) continue;
+        // Its owner must not take an unreadable file for a missing one. No format begins with this byte.
+        config.kept.emplace(name, kept_value(std::move(value), warn).value_or(base::Bytes{0xff}));
+    }
 }
 
 }  // namespace
@@ -140,6 +144,8 @@ base::Result<base::Bytes> read_stored(const Files& files, std::string_view name)
 }
 
 base::Status write_stored(Files& files, std::string_view name, base::ByteView value) {
+    if (value.size() > kStoredBytesMax)  // The file could not be read again, so the earlier one is better.
+        return base::fail(base::ErrorCode::exhausted, files.subject({"file", name}) + ": would be over 64 MiB");
     return files.write({"file", name}, base::as_text(value), Survives::power_cut);
 }
 

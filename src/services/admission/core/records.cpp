@@ -65,6 +65,7 @@ bool Records::put(Table& table, typename Table::key_type key, KeptRecord kept) {
     const KeptRecord& placed = table.insert_or_assign(std::move(key), std::move(kept)).first->second;
     ids_.insert(placed.id);
     ++of_signer_[wire::signer_of(placed.record)];
+    bytes_of_mesh_[placed.record.value.mesh] += placed.record.envelope.size();
     next_expiry_unix_s_ = std::min(next_expiry_unix_s_, placed.record.value.expires_unix_s);
     ++version_;
     return true;
@@ -74,6 +75,8 @@ void Records::forget(const KeptRecord& kept) {
     ids_.erase(kept.id);
     const Id& signer = wire::signer_of(kept.record);
     if (--of_signer_.at(signer) == 0) of_signer_.erase(signer);
+    const std::string& mesh = kept.record.value.mesh;
+    if ((bytes_of_mesh_.at(mesh) -= kept.record.envelope.size()) == 0) bytes_of_mesh_.erase(mesh);
     ++version_;
 }
 
@@ -84,9 +87,15 @@ base::Result<bool> Records::add(wire::SignedRecord record, base::WallTime learne
     for (const auto& [other, kept] : revocations_)
         if (kept.record.authority == authority && wire::rests_on(record, revocation_in(kept).issuer))
             return base::fail(base::ErrorCode::denied, "record: its issuer is revoked");
-    const bool is_revocation = std::holds_alternative<wire::IssuerRevocation>(record.value.content);
+    const auto* revocation = std::get_if<wire::IssuerRevocation>(&record.value.content);
+    if (revocation != nullptr)  // First, because it may make room.
+        keep_if([&](const wire::SignedRecord& one) {
+            return one.authority != authority || !wire::rests_on(one, revocation->issuer);
+        });
+    if (is_full(record.value.mesh))
+        return base::fail(base::ErrorCode::exhausted, "record: its mesh has reached the limit of 8 MiB");
     if (const auto count = of_signer_.find(signer);
-        !is_revocation && count != of_signer_.end() && count->second >= kRecordsOfSignerMax)
+        revocation == nullptr && count != of_signer_.end() && count->second >= kRecordsOfSignerMax)
         return base::fail(base::ErrorCode::exhausted, "record: its signer has reached the limit of 16,384 records");
     const auto content = record.value.content;
     KeptRecord kept{std::move(record), id, learned};
@@ -97,8 +106,6 @@ base::Result<bool> Records::add(wire::SignedRecord record, base::WallTime learne
             return base::fail(base::ErrorCode::exhausted, "record: the limit of 256 peerings is reached");
         return put(peerings_, peering->mesh, std::move(kept));
     }
-    const Id issuer = std::get<wire::IssuerRevocation>(content).issuer;
-    keep_if([&](const wire::SignedRecord& one) { return one.authority != authority || !wire::rests_on(one, issuer); });
     return put(revocations_, id, std::move(kept));
 }
 
@@ -167,6 +174,12 @@ const wire::Peering* Records::peering(std::string_view mesh) const {
     return peering.authority ? &peering : nullptr;
 }
 
+bool Records::is_full(std::string_view mesh) const {
+    const auto bytes = bytes_of_mesh_.find(mesh);
+    return peerings_.contains(mesh) && bytes != bytes_of_mesh_.end() &&
+           bytes->second + wire::kMeshRecordMax > kPeeredBytesMax;
+}
+
 std::vector<const KeptRecord*> Records::all() const {
     std::vector<const KeptRecord*> records;
     const auto append = [&](const auto& table) {
@@ -175,10 +188,9 @@ std::vector<const KeptRecord*> Records::all() const {
     };
     append(revocations_);
     append(peerings_);
-    // A record of a peered mesh is trusted only once the peering is known.
+    append(removals_);
     std::ranges::stable_partition(records,
                                   [&](const KeptRecord* kept) { return !peerings_.contains(kept->record.value.mesh); });
-    append(removals_);
     return records;
 }
 

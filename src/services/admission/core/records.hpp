@@ -15,7 +15,8 @@
 //  5. A record is dropped when it expires. A removal expires once no ticket that it voids is valid or renewable, so the
 //     table's size depends on the rate of removals, not on their total.
 //
-// One signer has at most kRecordsOfSignerMax records, and a mesh kPeeringsMax peerings. Further ones are refused.
+// One signer has at most kRecordsOfSignerMax records, and a mesh kPeeringsMax peerings. A peered mesh can make any
+// number of signers, so all its records together have at most kPeeredBytesMax. Further ones are refused.
 
 #include <cstdint>
 #include <functional>
@@ -35,6 +36,7 @@ namespace grapevine::admission {
 
 inline constexpr std::size_t kRecordsOfSignerMax = 16'384;  // As many as a mesh has members.
 inline constexpr std::size_t kPeeringsMax = 256;
+inline constexpr std::size_t kPeeredBytesMax = 8U << 20U;  // Holds kRecordsOfSignerMax removals.
 
 struct KeptRecord {
     wire::SignedRecord record;
@@ -65,8 +67,10 @@ public:
     [[nodiscard]] const wire::Peering* peering(std::string_view mesh) const;
     // Keyed by mesh. Includes peerings that have ended.
     [[nodiscard]] const std::map<std::string, KeptRecord, std::less<>>& peerings() const { return peerings_; }
-    // Returns all records in an order in which another node can apply them: this mesh's revocations, peerings,
-    // revocations of peered meshes, removals.
+    // Whether this is a peered mesh that has reached kPeeredBytesMax.
+    [[nodiscard]] bool is_full(std::string_view mesh) const;
+    // Returns all records in an order in which another node can apply them: revocations, peerings, removals. Those of
+    // peered meshes come last, because they are trusted only once the peering is known.
     [[nodiscard]] std::vector<const KeptRecord*> all() const;
     [[nodiscard]] std::size_t size() const { return ids_.size(); }
     // Changes whenever the records do.
@@ -85,6 +89,7 @@ private:
     std::map<std::string, KeptRecord, std::less<>> peerings_;
     std::set<std::uint64_t> ids_;
     std::map<Id, std::size_t> of_signer_;
+    std::map<std::string, std::size_t, std::less<>> bytes_of_mesh_;
     std::uint64_t version_ = 0;
     std::uint64_t next_expiry_unix_s_ = wire::kExpiryMax;
 };

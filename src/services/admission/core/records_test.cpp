@@ -168,6 +168,24 @@ TEST(Records, AnIssuerCanBeRevokedWhenTheAuthorityHasUsedUpItsQuota) {
     EXPECT_TRUE(is_void(records, stolen.admit(testing::id(2))));
 }
 
+TEST(Records, APeeredMeshHasALimitThatTheRevocationOfAThiefFreesAgain) {
+    const TestIssuer thief(100);
+    const wire::Peering peering{"mesh1", 1, testing::authority().id(), {}, {}};
+    Records records = records_with({*wire::sign_record(testing::key(77), {"home", wire::kExpiryMax, {}, peering})});
+    wire::SignedRecord flood = thief.remove(testing::id(1));
+    EXPECT_LE(kRecordsOfSignerMax * flood.envelope.size(), kPeeredBytesMax);
+    flood.envelope.resize(wire::kMeshRecordMax);  // The table checks no signatures.
+    base::Rng rng(1);
+    do
+        rng.fill(flood.envelope);
+    while (records.add(flood, {}, testing::wall(0s)));
+    EXPECT_TRUE(records.is_full("mesh1"));
+    EXPECT_EQ(records.size(), 1 + kPeeredBytesMax / wire::kMeshRecordMax);
+    const auto revocation = revoke_issuer(testing::authority(), thief.certificate.value, {}, {}, testing::wall(1h));
+    EXPECT_TRUE(records.add(revocation->front(), {}, testing::wall(1h)));
+    EXPECT_FALSE(records.is_full("mesh1"));
+}
+
 TEST(Issuer, ANodeWhoseClockIsBehindAcceptsItsTickets) {
     const TestIssuer issuer(100);
     Gatekeeper keeper = testing::keeper();

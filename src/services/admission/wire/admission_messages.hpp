@@ -60,7 +60,7 @@ struct ShowTicket {
 struct OfferRecords {
     std::string mesh;  // Selects that mesh's records about its own members. Empty: all records.
     std::uint64_t fingerprint = 0;
-    bool wants_offer = false;  // The sender is a gateway that may lack the records of the receiver's mesh.
+    bool wants_offer = false;  // The sender may lack records that the receiver has.
     friend bool operator==(const OfferRecords&, const OfferRecords&) = default;
 };
 struct KnownRecords {
