@@ -1,7 +1,6 @@
 // Host names, changes of rights, and what one member's word is worth, on whole nodes.
 
 #include "host/stack/state/saved_admission.hpp"
-#include "services/admission/health_codes.hpp"
 #include "services/common/access_rules.hpp"
 #include "tools/sim/closed_testing.hpp"
 
@@ -177,14 +176,17 @@ TEST_F(MemberRights, AHubOfLeavesThatWasOffSignsTicketsThatAreValid) {
     EXPECT_TRUE(w.run_until([&] { return ticket(sensor).expires_unix_s > world.wall().unix_ms / 1000; }, 1min));
 }
 
-TEST_F(MemberRights, AFileOfRecordsThatCannotBeReadIsAnIssueAndIsNeverWritten) {
-    const base::Bytes huge((64U << 20U) + 1);
-    EXPECT_FALSE(stack::write_stored(w.disk(hub), services::kRecordsStore, huge));
-    w.crash(hub);
-    w.disk(hub).contents["records"] = base::as_text(huge);
-    world.start(hub);
+TEST_F(MemberRights, ANodeThatTrustsAnAuthorityLateGetsItsRemovals) {
+    const std::size_t late = member(hub), stolen = member(hub);
+    const base::SecretKey next = *base::SecretKey::from_seed(base::Bytes(base::kIdBytes, 1));
+    const auto trust = [&](auto& all, auto now) { return all.admission.trust(next.id(), now); };
+    ASSERT_TRUE(w.on(hub, trust));
+    const auto removal = *wire::sign_record(next, {"home", wire::kExpiryMax, {}, wire::Removal{id(stolen), 1}});
+    ASSERT_TRUE(w.on(hub, [&](auto& all, auto now) { return all.records.publish(removal.envelope, now); }));
     w.run_for(kSoon);
-    EXPECT_NE(world.process(hub).health.find(services::kAdmissionFile, "records"), nullptr);
+    ASSERT_FALSE(records(late).has(removal.envelope));
+    ASSERT_TRUE(w.on(late, trust));
+    EXPECT_TRUE(w.run_until([&] { return records(late).has(removal.envelope); }, 1s));
 }
 
 TEST_F(MemberRights, OneMemberCannotDirectPlainHttpToAnAddressOfItsChoice) {

@@ -44,6 +44,11 @@ RecordExchange::RecordExchange(const node::Context& context, node::Overlay& over
         on_own_record(record.value);
         if (!std::holds_alternative<wire::Removal>(record.value.content)) ask_neighbors();
     });
+    const auto second_authority = [this] { return admission_.state().gatekeeper().policy().second_authority; };
+    admission.on_change([this, second_authority, before = second_authority()]() mutable {
+        if (second_authority() && second_authority() != before) ask_neighbors();
+        before = second_authority();
+    });
 }
 
 void RecordExchange::on_start() {

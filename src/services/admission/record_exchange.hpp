@@ -7,8 +7,8 @@
 //  2. On each new session, members compare fingerprints and send what the other lacks
 //     (services/admission/wire/admission_messages.hpp). That repairs what gossip has missed. A node that learns
 //     something this way offers it to its neighbours. A node also asks its neighbours for an offer when it may have
-//     missed something on a session that goes on: a leaf when it attaches, and any node after a revocation or a
-//     peering, which changes whose records it takes.
+//     missed something on a session that goes on: a leaf when it attaches, and any node after a revocation, a
+//     peering or a further authority, which change whose records it takes.
 //  3. Gateways offer what their mesh has decided about its own members to a gateway of each peered mesh: at each
 //     change, and every kOfferEvery. So a removed node cannot visit either. They go on when this mesh ends the peering,
 //     because the other may still admit its nodes.
