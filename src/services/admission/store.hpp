@@ -40,7 +40,7 @@ public:
         if (found == config_.kept.end()) return std::nullopt;
         auto value = decode(found->second);
         if (value) return std::move(*value);
-        tell("file '" + std::string(name_) + "' is damaged or unreadable, and ignored: " + value.error().message);
+        tell("file '" + std::string(name_) + "' is damaged, and ignored: " + value.error().message);
         save_by(now + kDamageShown);
         return std::nullopt;
     }

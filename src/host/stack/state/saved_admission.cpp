@@ -61,15 +61,21 @@ base::Result<Configured> configured_tickets(const AdmissionSettings& settings) {
     return configured;
 }
 
-Trust trust_now(const Trust& configured, const std::string& mesh, const Files* kept, const Warn& warn) {
-    const auto told = kept != nullptr ? kept_value(read_trust(*kept), warn) : std::nullopt;
+// If the trust file is damaged, the settings may name an authority that was distrusted. That of the ticket never is.
+base::Result<Trust> trust_now(const Trust& configured, const std::string& mesh, const Files* kept, const Warn& warn) {
+    if (kept == nullptr) return configured;
+    const auto told = read_trust(*kept);
     if (told && told->mesh == mesh && told->configured == configured) return told->now;
-    if (configured.authority || kept == nullptr) return configured;
+    const bool is_damaged = !told && told.error().code != base::ErrorCode::not_found;
+    if (is_damaged && told.error().code != base::ErrorCode::invalid) return tl::unexpected(told.error());
+    if (is_damaged) warn(told.error().message + "; only the authority of this node's ticket is trusted");
+    if (configured.authority && !is_damaged) return configured;
     const auto ticket = read_saved_ticket(*kept);
     if (!ticket || ticket->value.mesh != mesh) return configured;
-    warn("no authority is set, but this node has a ticket; mesh '" + mesh + "' stays closed under authority " +
-         ticket->authority.short_hex() + ". To open it, delete the file '" + kTicketFile + "'");
-    return {ticket->authority};
+    if (!configured.authority)
+        warn("no authority is set, but this node has a ticket; mesh '" + mesh + "' stays closed under authority " +
+             ticket->authority.short_hex() + ". To open it, delete the file '" + kTicketFile + "'");
+    return Trust{ticket->authority};
 }
 
 // Orders tickets by validity, then by when their rights were decided, and then by expiry.
@@ -127,13 +133,14 @@ void add_kept_visits(const Files& files, Preference& preference, const Warn& war
     }
 }
 
-void add_stores(const Files& files, const Warn& warn, node::AdmissionConfig& config) {
+// A node that started without a file that it cannot read would forget removals, and then overwrite the file.
+base::Status add_stores(const Files& files, node::AdmissionConfig& config) {
     for (const std::string_view name : services::kStores) {
         auto value = read_stored(files, name);
-        if (!value && value.error().code == base::ErrorCode::not_found) continue;
-        // Its owner must not take an unreadable file for a missing one. No format begins with this byte.
-        config.kept.emplace(name, kept_value(std::move(value), warn).value_or(base::Bytes{0xff}));
+        if (!value && value.error().code != base::ErrorCode::not_found) return tl::unexpected(value.error());
+        if (value) config.kept.emplace(name, std::move(*value));
     }
+    return {};
 }
 
 }  // namespace
@@ -193,12 +200,15 @@ base::Result<node::AdmissionConfig> admission_config(const AdmissionSettings& se
     auto tickets = configured_tickets(settings);
     const auto configured = configured_trust(settings);
     if (!tickets || !configured) return tl::unexpected(tickets ? configured.error() : tickets.error());
-    const Trust trust = trust_now(*configured, settings.mesh, kept, warn);
+    const auto trusted = trust_now(*configured, settings.mesh, kept, warn);
+    if (!trusted) return tl::unexpected(trusted.error());
+    const Trust& trust = *trusted;
     if (!trust.authority && !tickets->own.empty())
         return base::invalid("--ticket: mesh '" + settings.mesh + "' is open; name its authority with --authority");
     config.authority = trust.authority;
     config.second_authority = trust.second;
-    if (kept != nullptr) add_stores(*kept, warn, config);
+    if (const auto added = kept != nullptr ? add_stores(*kept, config) : base::Status(); !added)
+        return tl::unexpected(added.error());
     Preference preference(settings.type, now);
     if (kept != nullptr) add_kept_visits(*kept, preference, warn, tickets->visits);
     for (auto& [mesh, ticket] : tickets->visits)

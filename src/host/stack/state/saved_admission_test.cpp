@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "host/stack/state/trust_file.hpp"
+#include "services/admission/store.hpp"
 
 namespace grapevine::stack {
 namespace {
@@ -38,6 +39,14 @@ TEST(SavedAdmission, AnOpenMeshNeedsNothing) {
     node.settings.authority.clear();
     node.settings.tickets.clear();
     EXPECT_FALSE(node.config()->authority.has_value());
+}
+
+TEST(SavedAdmission, AFileOfRecordsThatCannotBeReadIsNeverWrittenAndStopsTheStart) {
+    Configured node;
+    const base::Bytes huge((64U << 20U) + 1);
+    EXPECT_FALSE(write_stored(node.files, services::kRecordsStore, huge));
+    node.files.contents["records"] = base::as_text(huge);
+    EXPECT_NE(node.error().find("is too long"), std::string::npos);
 }
 
 TEST(SavedAdmission, ASavedTicketKeepsTheMeshClosedWithoutTheOption) {
@@ -151,13 +160,16 @@ TEST(SavedAdmission, TicketsForVisitsAreKept) {
     EXPECT_EQ(node.config()->ticket, ticket_until(2'000'000'000).envelope) << "the own one is another file";
 }
 
-TEST(SavedAdmission, ADamagedTrustFileIsIgnored) {
+TEST(SavedAdmission, ADamagedTrustFileBringsNoFormerAuthorityBack) {
     Configured node;
     for (const std::string text : {"", "m", "m open", "m open open open", "m open xyz\n", "M open open\n"}) {
         node.files.contents["trust"] = text;
         ASSERT_TRUE(node.config()) << text;
         EXPECT_EQ(node.config()->authority, numbered_key(200).id()) << text;
     }
+    ASSERT_TRUE(save_ticket(node.files, ticket_until(2'000'000'000, numbered_key(201))));
+    EXPECT_EQ(node.config()->authority, numbered_key(201).id()) << "the one in the settings was replaced";
+    EXPECT_EQ(node.config()->second_authority, std::nullopt);
 }
 
 }  // namespace
