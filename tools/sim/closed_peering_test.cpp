@@ -1,6 +1,7 @@
 // Two closed meshes that have peered, and a false gateway, on whole nodes.
 
 #include "services/admission/core/authority.hpp"
+#include "services/admission/health_codes.hpp"
 #include "services/fabric/core/duty.hpp"
 #include "services/fabric/health_codes.hpp"
 #include "tools/sim/closed_testing.hpp"
@@ -74,6 +75,26 @@ TEST_F(LyingPeer, ItsTicketDoesNotKeepARemovedMemberIn) {
     ASSERT_TRUE(remove(hub, db));
     w.run_for(1s);
     EXPECT_FALSE(w.services(hub).admission.is_member(id(db)));
+}
+
+TEST_F(LyingPeer, ItsFloodIsBoundedAndReportedUntilThePeeringEnds) {
+    wire::IssuerRevocation page{key.id(), 1, {}, {}, {}};
+    for (std::uint8_t i = 0; i < wire::kKeptNodesMax; ++i)
+        page.kept.emplace_back().node.bytes.front() = i;
+    const auto send = [&](auto& all, auto) {
+        ++page.expiry_max_unix_s;
+        const auto record = wire::sign_record(w.authority_of(office), {"office", wire::kExpiryMax, {}, page});
+        return all.admission.take_record(record.value().envelope, world.wall());
+    };
+    while (w.on(hub, send))
+        ASSERT_LT(records(hub).size(), 5000U);
+    const auto has_issue = [&] {
+        return world.process(hub).health.find(services::kAdmissionFile, "mesh office") != nullptr;
+    };
+    EXPECT_TRUE(w.run_until(has_issue, 10s));
+    EXPECT_TRUE(remove(hub, member(hub)));
+    ASSERT_TRUE(w.on(hub, [&](auto& all, auto now) { return all.issuing.peer({"office", 0, {}, {}, {}}, now); }));
+    EXPECT_TRUE(w.run_until([&] { return !has_issue(); }, 10s));
 }
 
 TEST_F(LyingPeer, ItsRemovalDoesNotEndTheWaitForAKeeper) {

@@ -66,18 +66,19 @@ void RecordExchange::finish_restore(base::TimePoint now) {
 }
 
 void RecordExchange::check_health(telemetry::HealthBoard& board, base::TimePoint now) const {
-    for (const auto& [mesh, kept] : records().peerings()) {
-        const std::string subject = "mesh " + mesh;
-        if (!records().is_full(mesh))
-            board.clear(kAdmissionFile, subject);
-        else
-            board.raise(kAdmissionFile, subject,
-                        "the peered " + subject +
-                            " has sent as many records as this node keeps, so nodes that it "
-                            "removes from now on can still visit. If one of its issuers was stolen, have that revoked; "
-                            "otherwise end the peering",
-                        now);
-    }
+    const std::string prefix = "mesh ";
+    for (const telemetry::HealthIssue& issue : board.issues())
+        if (issue.code == kAdmissionFile && issue.subject.starts_with(prefix) &&
+            !records().is_full(issue.subject.substr(prefix.size())))
+            board.clear(kAdmissionFile, issue.subject);
+    for (const auto& [mesh, kept] : records().peerings())
+        if (records().is_full(mesh))
+            board.raise(
+                kAdmissionFile, prefix + mesh,
+                "the peered mesh " + mesh +
+                    " has sent as many records as this node keeps, so nodes that it removes from now on can "
+                    "still visit. If one of its issuers was stolen, have that revoked; otherwise end the peering",
+                now);
     if (!admission_.is_catching_up()) return void(board.clear(kCatchingUp));
     board.raise(kCatchingUp, "",
                 "this node was restored and may not know who was removed or has lost rights, so it signs no tickets, "
