@@ -76,7 +76,8 @@ void Records::forget(const KeptRecord& kept) {
     const Id& signer = wire::signer_of(kept.record);
     if (--of_signer_.at(signer) == 0) of_signer_.erase(signer);
     const std::string& mesh = kept.record.value.mesh;
-    if ((bytes_of_mesh_.at(mesh) -= kept.record.envelope.size()) == 0) bytes_of_mesh_.erase(mesh);
+    bytes_of_mesh_.at(mesh) -= kept.record.envelope.size();
+    if (bytes_of_mesh_.at(mesh) == 0) bytes_of_mesh_.erase(mesh);
     ++version_;
 }
 
