@@ -140,6 +140,7 @@ TEST_F(Issuers, OneThatRenewsARemovedNodeBehindAPartitionProlongsTheRemoval) {
     for (int turn = 0; turn < 24; ++turn) {
         renew_all();
         w.disk(stolen).contents.erase("records");
+        w.disk(stolen).contents.erase("records.copy");
         restart(stolen);
         w.run_for(70s);
         ASSERT_FALSE(w.knows(hub, stolen) || w.knows(other, stolen)) << turn;

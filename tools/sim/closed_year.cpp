@@ -108,7 +108,9 @@ void ClosedYear::bring_back() {
         const bool has_given_up = member.removed_at && hour_ > *member.removed_at + kRemovedTries;
         if (has_given_up && runs(node)) owner_.crash(node);
         if (has_given_up || runs(node) || hour_ < member.back_at) continue;
-        if (member.removed_at) owner_.disk(node).contents.erase("records");
+        if (member.removed_at)
+            std::erase_if(owner_.disk(node).contents,
+                          [](const auto& file) { return file.first.starts_with("records"); });
         if (!member.removed_at && expiry_of(node) < world_.wall().unix_ms / 1000) ++report_.returns_after_expiry;
         world_.power(node) == Power::paused ? world_.resume(node) : world_.start(node);
     }

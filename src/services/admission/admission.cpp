@@ -283,8 +283,8 @@ void Admission::cut_off(const base::EndpointId& peer) {
     work_.tell(node::FinishSwarm{peer, overlay_.mesh_swarm()});
 }
 
-void Admission::set_caught_up() {
-    is_catching_up_ = false;
+void Admission::set_catching_up(bool is_catching_up) {
+    is_catching_up_ = is_catching_up;
     for (const auto& listener : listeners_)
         listener();
 }

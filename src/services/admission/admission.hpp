@@ -58,7 +58,7 @@ public:
     // For the other services of this folder.
     [[nodiscard]] admission::Roster& roster() { return roster_; }
     [[nodiscard]] const HostNames& names() const { return names_; }
-    void set_caught_up();
+    void set_catching_up(bool is_catching_up);
     [[nodiscard]] MeshAdmission& state() { return present(); }
     [[nodiscard]] const MeshAdmission& state() const { return state_; }
     // Like Gatekeeper::take_record(). If `learned` is set, the record is restored from before a restart, and is not

@@ -17,7 +17,7 @@ base::Status Issuing::amend(const base::EndpointId& node, const admission::Amend
     if (admission_.names().is_removed(*member))
         return refuse(base::ErrorCode::denied, "was removed, and needs a new token");
     if (admission_.is_catching_up())
-        return refuse(base::ErrorCode::failed, "this issuer is still catching up after a restore");
+        return refuse(base::ErrorCode::failed, "this issuer is still catching up after a restore or a loss of files");
     const auto ticket = wire::open_ticket(member->ticket, config_.verified);
     if (!ticket || ticket->authority != certificate_->authority)
         return refuse(base::ErrorCode::denied, "its ticket is not from this issuer's authority");

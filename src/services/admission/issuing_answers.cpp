@@ -45,7 +45,7 @@ wire::TicketAnswer Issuing::redeem(const base::EndpointId& peer, base::ByteView 
         return before ? wire::TicketAnswer{Verdict::failed, self.error().message}
                       : wire::TicketAnswer{Verdict::unknown};
     if (before && admission_.is_catching_up())
-        return {Verdict::failed, "the issuer is still catching up after a restore"};
+        return {Verdict::failed, "the issuer is still catching up after a restore or a loss of files"};
     const bool is_open = before && !before->is_withdrawn && before->used < before->terms.uses;
     const auto host = is_open ? host_for(*application, before->terms) : admission_.host_of(peer);
     if (!host) return {Verdict::failed, host.error().message};
@@ -96,7 +96,7 @@ std::optional<wire::TicketAnswer> Issuing::renew(const base::EndpointId& peer, b
     const auto self = certificate_ ? issuer() : base::invalid("");
     if (!self) return with_issuers({Verdict::ask_issuer});
     if (admission_.is_catching_up())
-        return with_issuers({Verdict::failed, "the issuer is still catching up after a restore"});
+        return with_issuers({Verdict::failed, "the issuer is still catching up after a restore or a loss of files"});
     // During a change of authority, a holder of the old key must not be able to get new nodes admitted under the new
     // one.
     const admission::RosterEntry* known = roster_.find(peer);

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/wire/checksummed.hpp"
 #include "base/wire/postcard.hpp"
 #include "services/admission/health_codes.hpp"
 
@@ -15,7 +16,7 @@ constexpr base::Duration kGatherFor = std::chrono::milliseconds(100);  // One sa
 }  // namespace
 
 base::Result<StoredRecords> decode_stored_records(base::ByteView bytes) {
-    wire::Reader in("records", bytes);
+    wire::Reader in = wire::checked_reader("records", bytes);
     if (in.u8("version") != kStoredRecordsVersion) in.fail("version", "is unknown");
     StoredRecords records;
     for (std::size_t left = in.count("records", bytes.size()); left > 0 && in.ok(); --left) {
@@ -37,6 +38,7 @@ RecordExchange::RecordExchange(const node::Context& context, node::Overlay& over
       lookups_(lookups),
       report_(std::move(report)),
       stored_(kRecordsStore, context.config.admission, report_),
+      copy_(kRecordsCopyStore, context.config.admission, report_),
       restored_(kRestoredStore, context.config.admission, report_) {
     admission.on_record([this](const wire::SignedRecord& record) {
         stored_.save_by(kernel_.now() + kGatherFor);
@@ -51,9 +53,22 @@ RecordExchange::RecordExchange(const node::Context& context, node::Overlay& over
     });
 }
 
+// Either file may be the newer one, if a write has failed.
+void RecordExchange::load() {
+    const auto first = stored_.load(decode_stored_records, kernel_.now());
+    const auto second = copy_.load(decode_stored_records, kernel_.now());
+    for (const auto* file : {&first, &second})
+        for (const auto& [learned, envelope] : file->value_or(StoredRecords{}))
+            (void)admission_.take_record(envelope, learned);
+    const bool is_damaged = stored_.due() || copy_.due();
+    if (!is_damaged && first != second) stored_.save_by(kernel_.now());
+    if (!is_damaged || first || second || !admission_.authority()) return;
+    admission_.set_catching_up(true);
+    save_catching_up();
+}
+
 void RecordExchange::on_start() {
-    for (const auto& [learned, envelope] : stored_.load(decode_stored_records, kernel_.now()).value_or(StoredRecords{}))
-        (void)admission_.take_record(envelope, learned);
+    load();
     for (const auto& [mesh, kept] : records().peerings())
         on_own_record(kept.record.value);
 }
@@ -61,8 +76,12 @@ void RecordExchange::on_start() {
 void RecordExchange::finish_restore(base::TimePoint now) {
     const node::Kernel::Input input(kernel_, now);
     if (!admission_.is_catching_up()) return;
-    admission_.set_caught_up();
-    (void)restored_.save({}, now);
+    admission_.set_catching_up(false);
+    save_catching_up();
+}
+
+void RecordExchange::save_catching_up() {
+    (void)restored_.save(base::as_bytes(admission_.is_catching_up() ? "yes\n" : ""), kernel_.now());
 }
 
 void RecordExchange::check_health(telemetry::HealthBoard& board, base::TimePoint now) const {
@@ -81,10 +100,10 @@ void RecordExchange::check_health(telemetry::HealthBoard& board, base::TimePoint
                 now);
     if (!admission_.is_catching_up()) return void(board.clear(kCatchingUp));
     board.raise(kCatchingUp, "",
-                "this node was restored and may not know who was removed or has lost rights, so it signs no tickets, "
-                "and refuses events, "
-                "forwarded connections and callers. Wait until 'grapevine ls' lists a member that you trust and that "
-                "was there for all those changes, or remove those nodes now; then type 'grapevine call finish_restore'",
+                "this node was restored or has lost its records, and may not know who was removed or has lost rights, "
+                "so it signs no tickets, and refuses events, forwarded connections and callers. Wait until 'grapevine "
+                "ls' lists a member that you trust and that was there for all those changes, or remove those nodes "
+                "now; then type 'grapevine call finish_restore'",
                 now);
 }
 
@@ -96,7 +115,10 @@ base::Status RecordExchange::save() {
         out.varint(kept->learned.unix_ms);
         out.bytes(kept->record.envelope);
     }
-    return stored_.save(out.take(), kernel_.now());
+    const base::Bytes value = wire::with_checksum(out.take());
+    const base::Status saved = stored_.save(value, kernel_.now());
+    (void)copy_.save(value, kernel_.now());
+    return saved;
 }
 
 base::Status RecordExchange::publish(base::ByteView envelope, base::TimePoint now) {
@@ -114,12 +136,12 @@ base::Status RecordExchange::publish(base::ByteView envelope, base::TimePoint no
 }
 
 void RecordExchange::on_leave() {
-    if (stored_.due()) (void)save();
+    if (stored_.due() || copy_.due()) (void)save();
 }
 
 void RecordExchange::on_deadline(base::Now now, node::Work&) {
-    if (stored_.is_due(now)) (void)save();
-    if (restored_.is_due(now)) (void)restored_.save({}, now);
+    if (restored_.is_due(now)) save_catching_up();
+    if (stored_.is_due(now) || copy_.is_due(now)) (void)save();
     std::erase_if(due_, [&](const auto& one) {
         return one.second.at <= now &&
                (config_.type != node::kGatewayType || !records().peerings().contains(one.first) ||
@@ -130,7 +152,8 @@ void RecordExchange::on_deadline(base::Now now, node::Work&) {
 }
 
 std::optional<base::TimePoint> RecordExchange::next_deadline() const {
-    std::optional<base::TimePoint> deadline = base::earliest(stored_.due(), restored_.due());
+    std::optional<base::TimePoint> deadline =
+        base::earliest(base::earliest(stored_.due(), copy_.due()), restored_.due());
     for (const auto& [mesh, due] : due_)
         deadline = base::earliest(deadline, due.at);
     return deadline;

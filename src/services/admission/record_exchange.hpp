@@ -17,6 +17,8 @@
 //  5. A node that was restored from a backup *catches up* before it signs tickets, forwards, applies access rules or
 //     exchanges events. The members that come may all be removed ones, or may have missed a removal, and neither would
 //     say so. So no count of them ends the wait, but only the operator (finish_restore()).
+//  6. The records are saved twice, because a node that loses them lets removed nodes in. If neither file is intact,
+//     the node catches up like a restored one.
 
 #include <map>
 #include <string>
@@ -27,7 +29,7 @@
 
 namespace grapevine::services {
 
-// The saved form of the records. In postcard: version u8 · list of (learned u64, envelope).
+// The saved form of the records. In postcard, after a checksum: version u8 · list of (learned u64, envelope).
 using StoredRecords = std::vector<std::pair<base::WallTime, base::Bytes>>;
 base::Result<StoredRecords> decode_stored_records(base::ByteView bytes);
 
@@ -93,7 +95,9 @@ private:
     void on_offer(const node::Peer& from, node::ExchangeId exchange, const wire::OfferRecords& offer);
     void on_known(node::ExchangeId exchange, const Offer& offer, wire::KnownRecords known);
     void on_page(node::ExchangeId exchange, bool& has_news, const wire::RecordPage& page);
+    void load();
     base::Status save();
+    void save_catching_up();
 
     node::Kernel& kernel_;
     node::Work& work_;
@@ -103,7 +107,7 @@ private:
     Admission& admission_;
     const Lookups& lookups_;
     ReportAdmission report_;
-    StoredValue stored_, restored_;
+    StoredValue stored_, copy_, restored_;
     // One entry for each open exchange, which the sessions limit.
     std::map<node::ExchangeId, Offer> offers_;
     std::map<node::ExchangeId, bool> fetches_;  // True once a new record was received.

@@ -17,10 +17,11 @@ inline constexpr std::string_view kCertificateStore = "issuer";
 inline constexpr std::string_view kInvitationsStore = "invitations";
 inline constexpr std::string_view kRosterStore = "members";
 inline constexpr std::string_view kRecordsStore = "records";
+inline constexpr std::string_view kRecordsCopyStore = "records.copy";
 inline constexpr std::string_view kClockStore = "clock";
-inline constexpr std::string_view kRestoredStore = "restored";  // Not empty until a restored node has caught up.
-inline constexpr std::array kStores{kCertificateStore, kInvitationsStore, kRosterStore,
-                                    kRecordsStore,     kClockStore,       kRestoredStore};
+inline constexpr std::string_view kRestoredStore = "restored";  // Not empty while the node catches up.
+inline constexpr std::array kStores{kCertificateStore, kInvitationsStore, kRosterStore,  kRecordsStore,
+                                    kRecordsCopyStore, kClockStore,       kRestoredStore};
 
 using ReportAdmission = std::function<void(AdmissionReport)>;
 

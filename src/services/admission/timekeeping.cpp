@@ -1,5 +1,6 @@
 #include "services/admission/timekeeping.hpp"
 
+#include "base/wire/checksummed.hpp"
 #include "base/wire/postcard.hpp"
 #include "services/admission/core/calendar.hpp"
 #include "services/admission/health_codes.hpp"
@@ -7,7 +8,7 @@
 namespace grapevine::services {
 
 base::Result<base::WallTime> decode_stored_time(base::ByteView bytes) {
-    wire::Reader in("clock", bytes);
+    wire::Reader in = wire::checked_reader("clock", bytes);
     return in.finish(base::WallTime{in.u64("time")});
 }
 
@@ -38,7 +39,7 @@ void Timekeeping::save() {
     if (admission_.own_ticket().empty()) return;
     wire::Writer out;
     out.varint(clock().estimate(reading()).unix_ms);
-    if (stored_.save(out.take(), kernel_.now())) stored_.save_by(kernel_.now() + kSaveEvery);
+    if (stored_.save(wire::with_checksum(out.take()), kernel_.now())) stored_.save_by(kernel_.now() + kSaveEvery);
 }
 
 void Timekeeping::ask(const base::EndpointId& member) {

@@ -17,7 +17,7 @@
 
 namespace grapevine::services {
 
-// The saved form of the trusted time. In postcard: Unix milliseconds u64.
+// The saved form of the trusted time. In postcard, after a checksum: Unix milliseconds u64.
 base::Result<base::WallTime> decode_stored_time(base::ByteView bytes);
 // The latest time that this node knows to have passed, by its saved time or its ticket. Nothing if it has neither.
 std::optional<base::WallTime> known_time(const node::AdmissionConfig& config);

@@ -16,7 +16,7 @@
 namespace grapevine::services {
 
 inline constexpr std::string_view kCatchingUpRefusal =
-    "not allowed yet: the node was restored, and waits for its operator";
+    "not allowed yet: the node was restored or has lost files, and waits for its operator";
 
 // Checks the syntax of an entry, and returns it with an id in lower case.
 base::Result<std::string> parse_allowed(std::string_view who);

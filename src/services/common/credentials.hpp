@@ -65,7 +65,7 @@ public:
     [[nodiscard]] virtual base::Result<std::string> meaning_of(const std::string& who, Hosts hosts) const = 0;
     // Whether the node is known to have been removed from this mesh.
     [[nodiscard]] virtual bool is_removed(const base::EndpointId& node) const = 0;
-    // Whether this node was restored from a backup, and has not yet learned who was removed since.
+    // Whether this node was restored from a backup or has lost its records, and may not know who was removed.
     [[nodiscard]] virtual bool is_catching_up() const = 0;
 
     // Whether `authority`, of another mesh, has admitted the digest's author. The signature must be verified already.

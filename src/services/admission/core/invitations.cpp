@@ -1,5 +1,6 @@
 #include "services/admission/core/invitations.hpp"
 
+#include "base/wire/checksummed.hpp"
 #include "base/wire/postcard.hpp"
 #include "kernel/wire/digest.hpp"
 
@@ -56,11 +57,11 @@ base::Bytes encode_invitations(const Invitations& invitations) {
         out.boolean(state.terms.asked_by.has_value());
         if (state.terms.asked_by) out.raw(state.terms.asked_by->view());
     }
-    return out.take();
+    return wire::with_checksum(out.take());
 }
 
 base::Result<Invitations> decode_invitations(base::ByteView bytes) {
-    wire::Reader in("invitations", bytes);
+    wire::Reader in = wire::checked_reader("invitations", bytes);
     if (in.u8("version") != kInvitationsVersion) in.fail("version", "is unknown");
     Invitations invitations;
     for (std::size_t left = in.count("invitations", kInvitationsMax); left > 0 && in.ok(); --left) {

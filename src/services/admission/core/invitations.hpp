@@ -53,8 +53,8 @@ struct InvitationState {
 // Keyed by the invitation's public key.
 using Invitations = std::map<base::EndpointId, InvitationState>;
 
-// Encodes for saving. In postcard: version u8 · list of (key, rights, life u64, uses u32, ephemeral bool, host name,
-// issuer bool, made u64, used u32, withdrawn bool, list of (node, time u64), Option of the manager).
+// Encodes for saving. In postcard, after a checksum: version u8 · list of (key, rights, life u64, uses u32, ephemeral
+// bool, host name, issuer bool, made u64, used u32, withdrawn bool, list of (node, time u64), Option of the manager).
 base::Bytes encode_invitations(const Invitations& invitations);
 base::Result<Invitations> decode_invitations(base::ByteView bytes);
 

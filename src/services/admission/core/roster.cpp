@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/wire/checksummed.hpp"
 #include "kernel/wire/names.hpp"
 #include "net/wire/addr_codec.hpp"
 #include "services/admission/core/calendar.hpp"
@@ -155,11 +156,11 @@ base::Bytes Roster::encode() const {
     out.varint(words_.size());
     for (const std::string& word : words_)
         out.text(word);
-    return out.take();
+    return wire::with_checksum(out.take());
 }
 
 base::Result<Roster> Roster::decode(base::ByteView bytes) {
-    wire::Reader in("members", bytes);
+    wire::Reader in = wire::checked_reader("members", bytes);
     if (in.u8("version") != kRosterVersion) in.fail("version", "is unknown");
     Roster roster;
     for (std::size_t left = in.count("members", kRosterMax); left > 0 && in.ok(); --left) {

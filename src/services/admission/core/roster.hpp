@@ -71,8 +71,8 @@ public:
     [[nodiscard]] std::uint64_t began_unix_ms() const { return began_unix_ms_; }
     [[nodiscard]] const std::map<base::EndpointId, RosterEntry>& members() const { return members_; }
 
-    // Encodes for saving. In postcard: version u8 · list of (type, host, ticket, first seen u64, last seen u64,
-    // addresses) · began u64 · list of words.
+    // Encodes for saving. In postcard, after a checksum: version u8 · list of (type, host, ticket, first seen u64,
+    // last seen u64, addresses) · began u64 · list of words.
     [[nodiscard]] base::Bytes encode() const;
     static base::Result<Roster> decode(base::ByteView bytes);
 

@@ -136,20 +136,6 @@ LogId read_log_id(Reader& in) {
     return log;
 }
 
-base::Bytes with_checksum(base::ByteView body) {
-    Writer out(kWordBytes + body.size());
-    write_eight(out, base::checksum(body));
-    out.raw(body);
-    return out.take();
-}
-
-std::optional<base::ByteView> behind_checksum(base::ByteView bytes) {
-    Reader in("checksum", bytes);
-    const std::uint64_t sum = read_eight(in, "checksum");
-    const base::ByteView body = in.raw("body", in.remaining());
-    return in.ok() && sum == base::checksum(body) ? std::optional(body) : std::nullopt;
-}
-
 base::Status check_event(std::size_t payload_bytes, const EventHeaders& headers) {
     if (payload_bytes > kEventPayloadMax)
         return base::invalid("event: " + std::to_string(payload_bytes) + " bytes, where 16 MiB are allowed");

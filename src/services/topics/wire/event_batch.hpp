@@ -65,9 +65,6 @@ void write(Writer& out, const Position& position);
 void write(Writer& out, const LogId& log);
 Position read_position(Reader& in);
 LogId read_log_id(Reader& in);
-// with_checksum() prepends eight bytes of base::checksum(). behind_checksum() returns the body if the checksum matches.
-[[nodiscard]] base::Bytes with_checksum(base::ByteView body);
-[[nodiscard]] std::optional<base::ByteView> behind_checksum(base::ByteView bytes);
 
 using EventHeaders = std::vector<std::pair<std::string, std::string>>;
 // Checks sizes, and that header names are non-empty printable ASCII without spaces.

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/encoding.hpp"
+#include "base/wire/checksummed.hpp"
 #include "kernel/wire/digest.hpp"
 
 namespace grapevine::wire {

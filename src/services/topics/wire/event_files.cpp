@@ -7,6 +7,7 @@
 
 #include "base/encoding.hpp"
 #include "base/hashes.hpp"
+#include "base/wire/checksummed.hpp"
 #include "kernel/wire/digest.hpp"
 
 namespace grapevine::wire {

@@ -3,6 +3,7 @@
 #include <cstddef>
 #include <cstdint>
 
+#include "base/wire/checksummed.hpp"
 #include "base/wire/fuzz_require_testing.hpp"
 #include "base/wire/fuzz_stream_testing.hpp"
 #include "services/topics/wire/event_cursor.hpp"

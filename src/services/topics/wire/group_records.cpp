@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/wire/checksummed.hpp"
 #include "kernel/wire/digest.hpp"
 
 namespace grapevine::wire {

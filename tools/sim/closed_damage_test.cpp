@@ -1,0 +1,78 @@
+// Files of admission that are damaged or lost, on whole nodes.
+
+#include "services/admission/health_codes.hpp"
+#include "tools/sim/closed_testing.hpp"
+
+namespace grapevine::sim {
+namespace {
+
+using namespace std::chrono_literals;
+
+// The hub is the only node that knows of the laptop's removal.
+class DamagedFiles : public ClosedMeshTest {
+protected:
+    DamagedFiles() {
+        w.crash(laptop);
+        EXPECT_TRUE(remove(hub, laptop));
+    }
+    void restart_with_flipped_bits(const std::vector<std::string>& names) {
+        w.crash(hub);
+        for (const std::string& name : names)
+            w.disk(hub).contents.at(name).back() ^= 1;
+        world.start(hub);
+    }
+    bool knows_removal() { return !records(hub).removals_of(id(laptop)).empty(); }
+    bool is_catching_up() { return w.services(hub).admission.is_catching_up(); }
+    bool reports(const std::string& name) {
+        return world.process(hub).health.find(services::kAdmissionFile, name) != nullptr;
+    }
+
+    const std::size_t laptop = member(hub);
+};
+
+TEST_F(DamagedFiles, EitherFileOfRecordsRepairsTheOther) {
+    for (const std::string name : {"records", "records.copy", "records"}) {
+        restart_with_flipped_bits({name});
+        EXPECT_TRUE(knows_removal() && !is_catching_up()) << name;
+        EXPECT_TRUE(w.run_until([&] { return reports(name); }, kSoon));
+        EXPECT_TRUE(w.run_until([&] { return !reports(name); }, 11min));
+    }
+    for (const std::string name : {"records", "records.copy", "records"}) {
+        w.crash(hub);
+        ASSERT_EQ(w.disk(hub).contents.erase(name), 1U);
+        world.start(hub);
+        EXPECT_TRUE(knows_removal() && !is_catching_up()) << name;
+        w.run_for(1s);
+    }
+}
+
+TEST_F(DamagedFiles, WithoutEitherTheNodeWaitsForItsOperator) {
+    restart_with_flipped_bits({"records", "records.copy"});
+    EXPECT_TRUE(is_catching_up());
+    w.run_for(11min);
+    restart(hub);
+    EXPECT_TRUE(is_catching_up());
+    w.services(hub).records.finish_restore(world.now());
+    restart(hub);
+    EXPECT_FALSE(is_catching_up());
+}
+
+TEST_F(DamagedFiles, NoFlippedBitIsTakenForAnotherValue) {
+    w.run_for(services::Timekeeping::kSaveEvery + 1min);
+    const auto check = [&](const std::string& name, auto decode) {
+        base::Bytes file = base::to_bytes(w.disk(hub).contents.at(name));
+        ASSERT_TRUE(decode(file)) << name;
+        for (std::uint8_t& byte : file) {
+            byte ^= 1;
+            ASSERT_FALSE(decode(file)) << name;
+            byte ^= 1;
+        }
+    };
+    check("invitations", admission::decode_invitations);
+    check("members", admission::Roster::decode);
+    check("records", services::decode_stored_records);
+    check("clock", services::decode_stored_time);
+}
+
+}  // namespace
+}  // namespace grapevine::sim
