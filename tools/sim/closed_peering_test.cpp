@@ -77,7 +77,10 @@ TEST_F(LyingPeer, ItsTicketDoesNotKeepARemovedMemberIn) {
     EXPECT_FALSE(w.services(hub).admission.is_member(id(db)));
 }
 
-TEST_F(LyingPeer, ItsFloodIsBoundedAndReportedUntilThePeeringEnds) {
+TEST_F(LyingPeer, ItsFloodIsBoundedAndKeepsItsNodesOutUntilThePeeringIsMadeAgain) {
+    const std::size_t app = member(office, "app"), removed = member(hub);
+    serve(hub);
+    ASSERT_EQ(receiver(app, "home.gateway"), hub);
     wire::IssuerRevocation page{key.id(), 1, {}, {}, {}};
     for (std::uint8_t i = 0; i < wire::kKeptNodesMax; ++i)
         page.kept.emplace_back().node.bytes.front() = i;
@@ -92,9 +95,14 @@ TEST_F(LyingPeer, ItsFloodIsBoundedAndReportedUntilThePeeringEnds) {
         return world.process(hub).health.find(services::kAdmissionFile, "mesh office") != nullptr;
     };
     EXPECT_TRUE(w.run_until(has_issue, 10s));
-    EXPECT_TRUE(remove(hub, member(hub)));
+    EXPECT_EQ(receiver(app, "home.gateway"), std::nullopt);
+    EXPECT_TRUE(remove(hub, removed));
+    EXPECT_TRUE(w.run_until([&] { return !records(office).removals_of(id(removed)).empty(); }, 60s));
     ASSERT_TRUE(w.on(hub, [&](auto& all, auto now) { return all.issuing.peer({"office", 0, {}, {}, {}}, now); }));
     EXPECT_TRUE(w.run_until([&] { return !has_issue(); }, 10s));
+    peer(hub, office, {});
+    w.run_for(20s);
+    EXPECT_EQ(receiver(app, "home.gateway"), hub);
 }
 
 TEST_F(LyingPeer, ItsRemovalDoesNotEndTheWaitForAKeeper) {

@@ -92,12 +92,12 @@ void RecordExchange::check_health(telemetry::HealthBoard& board, base::TimePoint
             board.clear(kAdmissionFile, issue.subject);
     for (const auto& [mesh, kept] : records().peerings())
         if (records().is_full(mesh))
-            board.raise(
-                kAdmissionFile, prefix + mesh,
-                "the peered mesh " + mesh +
-                    " has sent as many records as this node keeps, so nodes that it removes from now on can "
-                    "still visit. If one of its issuers was stolen, have that revoked; otherwise end the peering",
-                now);
+            board.raise(kAdmissionFile, prefix + mesh,
+                        "the peered mesh " + mesh +
+                            " has sent as many records as this node keeps, so its further removals would be unknown "
+                            "here, and none of its nodes may visit. If one of its issuers was stolen, have that "
+                            "revoked. Then end the peering, and make it again",
+                        now);
     if (!admission_.is_catching_up()) return void(board.clear(kCatchingUp));
     board.raise(kCatchingUp, "",
                 "this node was restored or has lost its records, and may not know who was removed or has lost rights, "

@@ -121,7 +121,8 @@ Decision Gatekeeper::judge(const Applicant& applicant, base::TimePoint now, base
 std::string Gatekeeper::words_for(const Applicant& applicant, const Denial& denial) {
     std::string words(kDenialText);
     const bool could_be_told = denial.cause == Cause::wrong_use || denial.cause == Cause::wrong_type ||
-                               denial.cause == Cause::expired || denial.cause == Cause::revoked;
+                               denial.cause == Cause::expired || denial.cause == Cause::revoked ||
+                               denial.cause == Cause::holders_full;
     const auto ticket =
         could_be_told ? wire::open_ticket(applicant.ticket, &memo()) : tl::unexpected(wire::AdmissionError{});
     const wire::Peering* with = peering(applicant.mesh);

@@ -24,14 +24,13 @@ base::Result<bool> Gatekeeper::take_record(base::ByteView envelope, base::WallTi
     if (!wire::signature_holds(*record, &memo())) return base::invalid("record: its signature is invalid");
     const auto* removal = std::get_if<wire::Removal>(&record->value.content);
     const auto removed = removal != nullptr ? std::optional(removal->node) : std::nullopt;
+    const std::string mesh = record->value.mesh;
     auto added = records_.add(std::move(*record), learned, wall);
     if (!added || !*added) return added;
     out.emplace_back(RecordTaken{{envelope.begin(), envelope.end()}});
     expel_voided(removed, out);
-    if (!removed) {
-        records_.keep_if([this](const wire::SignedRecord& kept) { return counts(kept); });
-        judge_again(wall, out);
-    }
+    if (!removed) records_.keep_if([this](const wire::SignedRecord& kept) { return counts(kept); });
+    if (!removed || records_.is_full(mesh)) judge_again(wall, out);
     review_own(out);
     return true;
 }
@@ -87,6 +86,9 @@ Decision Gatekeeper::examine_peered(const wire::Peering& peering, const Applican
     const Applicant at_home{applicant.id, Use::member, applicant.type, applicant.ticket};
     const auto ticket = examine({peering.mesh, *peering.authority, &records_}, at_home, wall, memo());
     if (!ticket) return ticket.error();
+    if (records_.is_full(peering.mesh))  // A removal of this node may have been refused.
+        return Denial{Cause::holders_full, "mesh '" + peering.mesh + "' has more records than mesh '" + policy_.mesh +
+                                               "' keeps, so none of its nodes may visit"};
     const std::vector<std::string>& types = peering.visitors.types;
     const bool has_control = std::min(ticket->value.control, peering.visitors.control) != wire::Control::none;
     const std::string_view type = ticket->value.principal ? ticket->value.principal->type : applicant.type;

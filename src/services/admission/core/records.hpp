@@ -16,7 +16,8 @@
 //     table's size depends on the rate of removals, not on their total.
 //
 // One signer has at most kRecordsOfSignerMax records, and a mesh kPeeringsMax peerings. A peered mesh can make any
-// number of signers, so all its records together have at most kPeeredBytesMax. Further ones are refused.
+// number of signers, so all its records together have at most kPeeredBytesMax. Further ones are refused, and
+// then so are its visitors.
 
 #include <cstdint>
 #include <functional>
