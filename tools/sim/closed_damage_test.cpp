@@ -30,26 +30,40 @@ protected:
     const std::size_t laptop = member(hub);
 };
 
-TEST_F(DamagedFiles, EitherFileOfRecordsRepairsTheOther) {
-    for (const std::string name : {"records", "records.copy", "records"}) {
-        restart_with_flipped_bits({name});
+TEST_F(DamagedFiles, AFileAndItsCopyRepairEachOther) {
+    const base::EndpointId second = w.authority_of(w.init("office", "gateway", w.usual_limits())).id();
+    ASSERT_TRUE(w.on(hub, [&](auto& all, auto now) { return all.admission.trust(second, now); }));
+    w.run_for(2min);
+    const auto check = [&](const std::string& name) {
         EXPECT_TRUE(knows_removal() && !is_catching_up()) << name;
-        EXPECT_TRUE(w.run_until([&] { return reports(name); }, kSoon));
-        EXPECT_TRUE(w.run_until([&] { return !reports(name); }, 11min));
-    }
-    for (const std::string name : {"records", "records.copy", "records"}) {
-        w.crash(hub);
-        ASSERT_EQ(w.disk(hub).contents.erase(name), 1U);
-        world.start(hub);
-        EXPECT_TRUE(knows_removal() && !is_catching_up()) << name;
-        w.run_for(1s);
-    }
+        EXPECT_NE(w.services(hub).issuing.roster().find(id(laptop)), nullptr) << name;
+        EXPECT_EQ(w.services(hub).issuing.invitations().size(), 1U) << name;
+        EXPECT_TRUE(w.services(hub).admission.state().gatekeeper().trusts(second)) << name;
+    };
+    for (const std::string file : {"records", "members", "invitations", "trust"})
+        for (const std::string& name : {file, file + ".copy", file}) {
+            restart_with_flipped_bits({name});
+            check(name);
+            w.crash(hub);
+            ASSERT_EQ(w.disk(hub).contents.erase(name), 1U);
+            world.start(hub);
+            check(name);
+        }
 }
 
-TEST_F(DamagedFiles, WithoutEitherTheNodeWaitsForItsOperator) {
+TEST_F(DamagedFiles, ALossIsReportedForTenMinutesAlsoIfTheFileIsWrittenAgain) {
+    w.run_for(2min);
+    restart_with_flipped_bits({"members", "members.copy", "invitations", "invitations.copy"});
+    member(hub);
+    w.run_for(9min);
+    EXPECT_TRUE(reports("members") && reports("invitations"));
+    EXPECT_TRUE(w.run_until([&] { return !reports("members") && !reports("invitations"); }, 5min));
+}
+
+TEST_F(DamagedFiles, WithoutItsRecordsTheNodeWaitsForItsOperator) {
     restart_with_flipped_bits({"records", "records.copy"});
     EXPECT_TRUE(is_catching_up());
-    w.run_for(11min);
+    w.run_for(1s);
     restart(hub);
     EXPECT_TRUE(is_catching_up());
     w.services(hub).records.finish_restore(world.now());

@@ -11,6 +11,7 @@
 #include "host/files/admission_files.hpp"
 #include "host/files/directory_files.hpp"
 #include "host/stack/services.hpp"
+#include "host/stack/state/copied_files.hpp"
 #include "platform/files/ascii_file.hpp"
 #include "platform/files/files.hpp"
 #include "platform/loop/task.hpp"
@@ -45,7 +46,7 @@ bool has_any(const fs::path& directory, std::initializer_list<std::string_view> 
 // Other programs may write to the same directory.
 bool is_made_by_node(const fs::path& entry) {
     const std::string name = entry.filename().string();
-    return std::ranges::count(services::kStores, name) > 0 || name.starts_with("events.state") ||
+    return std::ranges::count(services::kStores, stack::original_of(name)) > 0 || name.starts_with("events.state") ||
            name == services::forward::kRulesFile ||
            std::ranges::count(
                std::array<std::string_view, 6>{"key", "lock", "network", "events", "audit.log", stack::kTicketFile},

@@ -6,6 +6,7 @@
 #include "base/wire/postcard.hpp"
 #include "host/control/node_registry.hpp"
 #include "host/files/directory_files.hpp"
+#include "host/stack/state/copied_files.hpp"
 #include "host/stack/state/saved_admission.hpp"
 #include "platform/files/files.hpp"
 #include "platform/files/key_file.hpp"
@@ -27,7 +28,7 @@ bool belongs_in_backup(std::string_view name) {
     constexpr std::string_view kNames[] = {"key",
                                            "settings.toml",
                                            "network",
-                                           "trust",
+                                           stack::kTrustFile.name,
                                            stack::kTicketFile,
                                            forward::kRulesFile,
                                            kCertificateStore,
@@ -92,9 +93,10 @@ base::Result<Backup> make_backup(const std::filesystem::path& data_dir) {
     if (!key) return tl::unexpected(key.error());
     const DirectoryFiles files(data_dir);
     Backup backup{{key->id(), last_addrs(files, key->id())}, {}};
-    for (const std::string& name : files.names()) {
-        if (!belongs_in_backup(name)) continue;
-        auto content = files.read({"file", name}, kBackupMax / 4);
+    for (const std::string& found : files.names()) {
+        const std::string name(stack::original_of(found));
+        if (!belongs_in_backup(name) || backup.files.contains(name)) continue;
+        auto content = files.read({"file", stack::file_to_read(files, name)}, kBackupMax / 4);
         if (!content) return tl::unexpected(content.error());
         backup.files[name] = std::move(*content);
     }

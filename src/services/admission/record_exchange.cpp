@@ -38,7 +38,6 @@ RecordExchange::RecordExchange(const node::Context& context, node::Overlay& over
       lookups_(lookups),
       report_(std::move(report)),
       stored_(kRecordsStore, context.config.admission, report_),
-      copy_(kRecordsCopyStore, context.config.admission, report_),
       restored_(kRestoredStore, context.config.admission, report_) {
     admission.on_record([this](const wire::SignedRecord& record) {
         stored_.save_by(kernel_.now() + kGatherFor);
@@ -53,22 +52,15 @@ RecordExchange::RecordExchange(const node::Context& context, node::Overlay& over
     });
 }
 
-// Either file may be the newer one, if a write has failed.
-void RecordExchange::load() {
-    const auto first = stored_.load(decode_stored_records, kernel_.now());
-    const auto second = copy_.load(decode_stored_records, kernel_.now());
-    for (const auto* file : {&first, &second})
-        for (const auto& [learned, envelope] : file->value_or(StoredRecords{}))
-            (void)admission_.take_record(envelope, learned);
-    const bool is_damaged = stored_.due() || copy_.due();
-    if (!is_damaged && first != second) stored_.save_by(kernel_.now());
-    if (!is_damaged || first || second || !admission_.authority()) return;
-    admission_.set_catching_up(true);
-    save_catching_up();
-}
-
 void RecordExchange::on_start() {
-    load();
+    const auto saved = stored_.load(decode_stored_records, kernel_.now());
+    if (!saved && config_.admission.kept.contains(kRecordsStore) && admission_.authority()) {
+        admission_.set_catching_up(true);
+        save_catching_up();
+        stored_.save_by(kernel_.now());
+    }
+    for (const auto& [learned, envelope] : saved.value_or(StoredRecords{}))
+        (void)admission_.take_record(envelope, learned);
     for (const auto& [mesh, kept] : records().peerings())
         on_own_record(kept.record.value);
 }
@@ -95,8 +87,8 @@ void RecordExchange::check_health(telemetry::HealthBoard& board, base::TimePoint
             board.raise(kAdmissionFile, prefix + mesh,
                         "the peered mesh " + mesh +
                             " has sent as many records as this node keeps, so its further removals would be unknown "
-                            "here, and none of its nodes may visit. If one of its issuers was stolen, have that "
-                            "revoked. Then end the peering, and make it again",
+                            "here, and none of its nodes may visit. Once it has fewer, because a stolen issuer is "
+                            "revoked or old removals have expired, end the peering and make it again",
                         now);
     if (!admission_.is_catching_up()) return void(board.clear(kCatchingUp));
     board.raise(kCatchingUp, "",
@@ -115,10 +107,7 @@ base::Status RecordExchange::save() {
         out.varint(kept->learned.unix_ms);
         out.bytes(kept->record.envelope);
     }
-    const base::Bytes value = wire::with_checksum(out.take());
-    const base::Status saved = stored_.save(value, kernel_.now());
-    (void)copy_.save(value, kernel_.now());
-    return saved;
+    return stored_.save(wire::with_checksum(out.take()), kernel_.now());
 }
 
 base::Status RecordExchange::publish(base::ByteView envelope, base::TimePoint now) {
@@ -136,12 +125,12 @@ base::Status RecordExchange::publish(base::ByteView envelope, base::TimePoint no
 }
 
 void RecordExchange::on_leave() {
-    if (stored_.due() || copy_.due()) (void)save();
+    if (stored_.due()) (void)save();
 }
 
 void RecordExchange::on_deadline(base::Now now, node::Work&) {
     if (restored_.is_due(now)) save_catching_up();
-    if (stored_.is_due(now) || copy_.is_due(now)) (void)save();
+    if (stored_.is_due(now)) (void)save();
     std::erase_if(due_, [&](const auto& one) {
         return one.second.at <= now &&
                (config_.type != node::kGatewayType || !records().peerings().contains(one.first) ||
@@ -152,8 +141,7 @@ void RecordExchange::on_deadline(base::Now now, node::Work&) {
 }
 
 std::optional<base::TimePoint> RecordExchange::next_deadline() const {
-    std::optional<base::TimePoint> deadline =
-        base::earliest(base::earliest(stored_.due(), copy_.due()), restored_.due());
+    std::optional<base::TimePoint> deadline = base::earliest(stored_.due(), restored_.due());
     for (const auto& [mesh, due] : due_)
         deadline = base::earliest(deadline, due.at);
     return deadline;

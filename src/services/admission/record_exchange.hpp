@@ -17,8 +17,7 @@
 //  5. A node that was restored from a backup *catches up* before it signs tickets, forwards, applies access rules or
 //     exchanges events. The members that come may all be removed ones, or may have missed a removal, and neither would
 //     say so. So no count of them ends the wait, but only the operator (finish_restore()).
-//  6. The records are saved twice, because a node that loses them lets removed nodes in. If neither file is intact,
-//     the node catches up like a restored one.
+//  6. So does a node whose saved records are damaged.
 
 #include <map>
 #include <string>
@@ -95,7 +94,6 @@ private:
     void on_offer(const node::Peer& from, node::ExchangeId exchange, const wire::OfferRecords& offer);
     void on_known(node::ExchangeId exchange, const Offer& offer, wire::KnownRecords known);
     void on_page(node::ExchangeId exchange, bool& has_news, const wire::RecordPage& page);
-    void load();
     base::Status save();
     void save_catching_up();
 
@@ -107,7 +105,7 @@ private:
     Admission& admission_;
     const Lookups& lookups_;
     ReportAdmission report_;
-    StoredValue stored_, copy_, restored_;
+    StoredValue stored_, restored_;
     // One entry for each open exchange, which the sessions limit.
     std::map<node::ExchangeId, Offer> offers_;
     std::map<node::ExchangeId, bool> fetches_;  // True once a new record was received.

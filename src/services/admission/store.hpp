@@ -17,11 +17,10 @@ inline constexpr std::string_view kCertificateStore = "issuer";
 inline constexpr std::string_view kInvitationsStore = "invitations";
 inline constexpr std::string_view kRosterStore = "members";
 inline constexpr std::string_view kRecordsStore = "records";
-inline constexpr std::string_view kRecordsCopyStore = "records.copy";
 inline constexpr std::string_view kClockStore = "clock";
 inline constexpr std::string_view kRestoredStore = "restored";  // Not empty while the node catches up.
-inline constexpr std::array kStores{kCertificateStore, kInvitationsStore, kRosterStore,  kRecordsStore,
-                                    kRecordsCopyStore, kClockStore,       kRestoredStore};
+inline constexpr std::array kStores{kCertificateStore, kInvitationsStore, kRosterStore,
+                                    kRecordsStore,     kClockStore,       kRestoredStore};
 
 using ReportAdmission = std::function<void(AdmissionReport)>;
 
@@ -34,7 +33,7 @@ public:
         : name_(name), config_(config), report_(report) {}
 
     // Loads the value saved by the previous run. Returns nothing if it is missing or corrupt, and reports corruption.
-    // A corrupt value is due to be replaced after kDamageShown.
+    // The report lasts for kDamageShown, and then a save is due.
     template <typename T>
     std::optional<T> load(base::Result<T> (*decode)(base::ByteView), base::TimePoint now) {
         const auto found = config_.kept.find(name_);
@@ -42,21 +41,23 @@ public:
         auto value = decode(found->second);
         if (value) return std::move(*value);
         tell("file '" + std::string(name_) + "' is damaged, and ignored: " + value.error().message);
-        save_by(now + kDamageShown);
+        shown_until_ = now + kDamageShown;
+        save_by(*shown_until_);
         return std::nullopt;
     }
 
     base::Status save(base::ByteView value, base::TimePoint now) {
+        if (shown_until_ && *shown_until_ <= now) shown_until_.reset();
         const base::Status saved = try_save(value);
-        due_ = saved ? std::nullopt : std::optional(now + std::chrono::minutes(1));
+        if (!saved) due_ = now + std::chrono::minutes(1);
         if (!saved) tell(saved.error().message);
         return saved;
     }
     // Like save(), but does not report or retry a failure. For changes that the caller abandons if saving fails.
     base::Status try_save(base::ByteView value) {
         const base::Status saved = config_.keep ? config_.keep(name_, value) : base::Status{};
-        if (saved) due_.reset();
-        if (saved && has_failed_) tell("");
+        if (saved) due_ = shown_until_;
+        if (saved && has_failed_ && !shown_until_) tell("");
         return saved;
     }
     // Schedules a save for `time` at the latest. The owner must call save() once is_due() is true.
@@ -73,7 +74,7 @@ private:
     std::string_view name_;
     const node::AdmissionConfig& config_;
     const ReportAdmission& report_;
-    std::optional<base::TimePoint> due_;
+    std::optional<base::TimePoint> due_, shown_until_;
     bool has_failed_ = false;
 };
 

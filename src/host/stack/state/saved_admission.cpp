@@ -9,6 +9,7 @@
 
 #include "base/encoding.hpp"
 #include "base/verification_memo.hpp"
+#include "host/stack/state/copied_files.hpp"
 #include "kernel/wire/digest.hpp"
 #include "services/admission/core/examination.hpp"
 #include "services/admission/core/issuer.hpp"
@@ -19,8 +20,6 @@ namespace grapevine::stack {
 
 namespace {
 
-constexpr std::size_t kStoredBytesMax = 64U << 20U;
-constexpr FileName kTrustFile{"trust file", "trust"};
 constexpr std::string_view kTicketKind = "ticket file";
 constexpr std::string_view kVisitPrefix = "visit-";  // Followed by the name of a mesh.
 
@@ -32,7 +31,7 @@ std::optional<T> kept_value(base::Result<T> value, const Warn& warn) {
 }
 
 base::Result<KeptTrust> read_trust(const Files& files) {
-    const auto text = files.read(kTrustFile, kTrustFileMax);
+    const auto text = files.read({kTrustFile.kind, file_to_read(files, kTrustFile.name)}, kTrustFileMax);
     return text ? decode_trust(files.subject(kTrustFile), *text) : tl::unexpected(text.error());
 }
 
@@ -146,14 +145,14 @@ base::Status add_stores(const Files& files, node::AdmissionConfig& config) {
 }  // namespace
 
 base::Result<base::Bytes> read_stored(const Files& files, std::string_view name) {
-    const auto text = files.read({"file", name}, kStoredBytesMax);
+    const auto text = files.read({"file", file_to_read(files, name)}, kStoredBytesMax);
     return text ? base::Result<base::Bytes>(base::to_bytes(*text)) : tl::unexpected(text.error());
 }
 
 base::Status write_stored(Files& files, std::string_view name, base::ByteView value) {
     if (value.size() > kStoredBytesMax)  // The file could not be read again, so the earlier one is better.
         return base::fail(base::ErrorCode::exhausted, files.subject({"file", name}) + ": would be over 64 MiB");
-    return files.write({"file", name}, base::as_text(value), Survives::power_cut);
+    return write_with_copy(files, {"file", name}, base::as_text(value));
 }
 
 base::Result<wire::SignedTicket> read_saved_ticket(const Files& files, std::string_view name) {
@@ -239,7 +238,7 @@ base::Status AdmissionKeeper::flush() {
         if (first) first = status;
         return status.has_value();
     };
-    if (trust_ && succeeds(files_.write(kTrustFile, encode_trust({mesh_, configured_, *trust_}), Survives::power_cut)))
+    if (trust_ && succeeds(write_with_copy(files_, kTrustFile, encode_trust({mesh_, configured_, *trust_}))))
         trust_.reset();
     std::erase_if(tickets_, [&](const auto& one) { return succeeds(save_ticket(files_, one.second, one.first)); });
     return first;

@@ -14,7 +14,7 @@
 //     be able to start a node. So a node whose saved ticket has expired starts without one, and can be given another.
 //  5. An issuer's ticket determines the node's type. If its file is damaged or lost, the node starts without a ticket,
 //     and gets it back from a member.
-//  6. The values of services/admission/store.hpp are files of their names.
+//  6. The values of services/admission/store.hpp are files of their names. Some have a copy (copied_files.hpp).
 
 #include <map>
 #include <optional>

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "host/stack/services.hpp"
+#include "host/stack/state/copied_files.hpp"
 #include "services/admission/health_codes.hpp"
 #include "services/admission/store.hpp"
 #include "telemetry/health_codes.hpp"
@@ -52,8 +53,9 @@ NetworkState load_network(const Files& files, const base::EndpointId& self, cons
 
 }  // namespace
 
-base::Result<NetworkState> load_state(const base::EndpointId& self, const AdmissionSettings& settings,
-                                      const Files* files, MeshConfig& mesh, const Warn& warn) {
+base::Result<NetworkState> load_state(const base::EndpointId& self, const AdmissionSettings& settings, Files* files,
+                                      MeshConfig& mesh, const Warn& warn) {
+    if (files != nullptr) repair_copies(*files, warn);
     auto admission = admission_config(settings, files, {mesh.started_unix_ms}, warn);
     if (!admission) return tl::unexpected(admission.error());
     mesh.admission = std::move(*admission);
