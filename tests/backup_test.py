@@ -46,6 +46,20 @@ def a_restored_hub_learns_what_it_has_missed(home):
         hosts.join(spare, "phone")
 
 
+def a_backup_takes_the_copy_of_a_damaged_file(home):
+    with Hosts(home) as hosts:
+        hub = hosts.new().start("init", "home", "--bind", forward.free_address())
+        stolen = hosts.join(hub, "laptop")
+        stolen.program.end()
+        assert "no entry" not in hub.run("remove", "home.laptop")[2]
+        assert "no entry for that id" in hub.run("remove", hosts.new().start("init", "other", "--bind", "127.0.0.1:0").id)[2]
+        hub.program.end()
+        (hub.data_dir / "records").write_bytes(b"cut")
+        (hub.data_dir / "members").unlink()
+        hub.say("backup", home / "backup")
+        assert hosts.new().start("restore", home / "backup").members()[stolen.id]["state"] == "removed"
+
+
 def a_restored_group_knows_what_it_has_missed(home):
     with Hosts(home) as hosts:
         hub = hosts.new().start("init", "home", "--bind", forward.free_address())
@@ -184,6 +198,6 @@ def either_hub_may_vanish(home):
 
 if __name__ == "__main__":
     sys.exit(cli.main([a_restored_hub_learns_what_it_has_missed, a_restored_group_knows_what_it_has_missed,
-                       a_bad_restore_changes_nothing, members_of_a_removed_hub_can_be_changed,
+                       a_backup_takes_the_copy_of_a_damaged_file, a_bad_restore_changes_nothing, members_of_a_removed_hub_can_be_changed,
                        a_backup_has_the_authority_and_replaces_only_a_backup, a_hub_that_has_only_its_key_left_is_a_member,
                        the_authority_alone_makes_a_new_hub, a_hub_says_that_its_file_of_peers_is_gone, either_hub_may_vanish]))

@@ -265,6 +265,10 @@ int run_remove(const cli::Parsed& parsed) {
             reply = ask_issuer(parsed, {{"op", "remove"}, {"name", id}});
     return show_reply(parsed, reply, [](const boost::json::object& answer) {
         warn_if_alone(answer);
+        if (!flag_in(answer, "was_known"))
+            cli::complain(
+                "this issuer has no entry for that id. If it is a hub's, or of a type that this issuer may not admit, "
+                "the node is still a member: remove it with --authority");
         if (const std::uint64_t away = number_in(answer, "away"); away > 0)
             cli::complain(std::to_string(away) +
                           " of the other members are away, and accept the node until they learn of its removal");

@@ -302,6 +302,7 @@ CallResult MemberHandler::remove() {
     const auto id = find(call_.text("name"));
     if (!id) return tl::unexpected(id.error());
     json::object answer{{"name", issuing_.name_of(*id)}, {"id", id->hex()}, {"host", admission_.host_of(*id)}};
+    answer["was_known"] = issuing_.roster().find(*id) != nullptr;
     answer["was_keeper"] = view_.is_keeper(*id);
     answer["peers"] = admission_.pins().size();
     const base::Status removed = issuing_.remove(*id, call_.now());
@@ -421,7 +422,7 @@ std::vector<Operation> member_operations() {
          "remove a member; needs an issuer",
          changes,
          {P::text("name", "its name or id", kNameArgumentMax).required()},
-         "name, id, host, open_token_ids[], was_keeper, away, peers, node, mesh, has_neighbor",
+         "name, id, host, open_token_ids[], was_known, was_keeper, away, peers, node, mesh, has_neighbor",
          at_desk<&MemberHandler::remove>},
         {"set", "change a member's host name, type or grants; needs an issuer", changes,
          with_grants({P::text("name", "its name or id", kNameArgumentMax).required(),
