@@ -239,6 +239,32 @@ def a_removal_that_would_leave_a_way_in_says_so(home):
         assert hub.members()[desk.id]["state"] == "removed"
 
 
+def a_token_of_the_new_authority_admits_a_node_of_the_former(home):
+    with Hosts(home) as hosts:
+        hub = hosts.init("home", "--authority-file", home / "former")
+        desk = hosts.join(hub, "desk")
+        desk.say("mesh", "create", "home", "--out", desk.home)
+        new = desk.home / "home.authority"
+        for host in (hub, desk):
+            host.say("mesh", "trust", new)
+        desk.program.end()
+        hub.say("mesh", "delegate", "--authority", new)
+        hub.say("mesh", "distrust", home / "former", "--force")
+        meet(hub, desk.start("join", hub.say("invite", "--type", "desk")))
+
+
+def a_token_whose_use_cannot_be_saved_twice_is_not_used_up(home):
+    with Hosts(home) as hosts:
+        hub = hosts.init("home")
+        token, copy = hub.say("invite"), hub.data_dir / "invitations.copy"
+        copy.unlink()
+        copy.mkdir()
+        assert "cannot write" in hosts.new().run("join", token, "--bind", "127.0.0.1:0")[2]
+        hub.program.end()
+        copy.rmdir()
+        meet(hub.start("node"), hosts.new().start("join", token, "--bind", "127.0.0.1:0"))
+
+
 def a_leaf_and_another_member_than_its_parent_stay_connected_across_renewals(home):
     backend = forward.Backend()
     with Hosts(home) as hosts:
@@ -255,5 +281,6 @@ if __name__ == "__main__":
     sys.exit(cli.main([no_connection_notices_a_renewal, a_laptop_that_slept_is_back_unless_it_was_removed, the_only_issuer_is_stolen,
                        an_issuer_that_has_moved_renews_and_admits, a_removal_that_would_leave_a_way_in_says_so,
                        a_revocation_gives_no_removal_more_power_than_it_had, the_same_token_admits_a_node_again_whose_ticket_has_lapsed,
+                       a_token_of_the_new_authority_admits_a_node_of_the_former, a_token_whose_use_cannot_be_saved_twice_is_not_used_up,
                        a_leaf_and_another_member_than_its_parent_stay_connected_across_renewals, a_leaf_of_a_stolen_hub_is_spared_by_its_id,
                        a_leaf_finds_the_new_issuer_although_it_knew_only_its_former_ticket, a_dead_hub_is_not_seen_again_when_its_session_ends]))

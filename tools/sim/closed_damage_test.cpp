@@ -18,7 +18,7 @@ protected:
     void restart_with_flipped_bits(const std::vector<std::string>& names) {
         w.crash(hub);
         for (const std::string& name : names)
-            w.disk(hub).contents.at(name).back() ^= 1;
+            w.disk(hub).contents.at(name).end()[-3] ^= 1;
         world.start(hub);
     }
     bool knows_removal() { return !records(hub).removals_of(id(laptop)).empty(); }
@@ -40,7 +40,7 @@ TEST_F(DamagedFiles, AFileAndItsCopyRepairEachOther) {
         EXPECT_EQ(w.services(hub).issuing.invitations().size(), 1U) << name;
         EXPECT_TRUE(w.services(hub).admission.state().gatekeeper().trusts(second)) << name;
     };
-    for (const std::string file : {"records", "members", "invitations", "trust"})
+    for (const std::string file : {"records", "members", "invitations", "trust", "ticket"})
         for (const std::string& name : {file, file + ".copy", file}) {
             restart_with_flipped_bits({name});
             check(name);
@@ -49,6 +49,13 @@ TEST_F(DamagedFiles, AFileAndItsCopyRepairEachOther) {
             world.start(hub);
             check(name);
         }
+}
+
+TEST_F(DamagedFiles, ALeafThatLosesItsTicketStaysALeaf) {
+    const std::size_t sensor = leaf(hub);
+    w.disk(sensor).contents.erase("ticket");
+    restart(sensor);
+    EXPECT_TRUE(w.run_until([&] { return world.stack(sensor).has_neighbor(); }, kSoon));
 }
 
 TEST_F(DamagedFiles, ALossIsReportedForTenMinutesAlsoIfTheFileIsWrittenAgain) {
@@ -64,10 +71,14 @@ TEST_F(DamagedFiles, WithoutItsRecordsTheNodeWaitsForItsOperator) {
     restart_with_flipped_bits({"records", "records.copy"});
     EXPECT_TRUE(is_catching_up());
     w.run_for(1s);
+    w.disk(hub).contents.at("restored").clear();
+    restart(hub);
+    EXPECT_TRUE(is_catching_up());
+    w.disk(hub).contents.erase("restored");
     restart(hub);
     EXPECT_TRUE(is_catching_up());
     w.services(hub).records.finish_restore(world.now());
-    restart(hub);
+    restart_with_flipped_bits({"restored"});
     EXPECT_FALSE(is_catching_up());
 }
 

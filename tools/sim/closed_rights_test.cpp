@@ -101,7 +101,8 @@ protected:
             w.crash(node);
         w.crash(hub);
         w.disk(hub) = backup;
-        ASSERT_TRUE(stack::write_stored(w.disk(hub), services::kRestoredStore, base::as_bytes("yes\n")));
+        ASSERT_TRUE(
+            stack::write_stored(w.disk(hub), services::kRestoredStore, base::as_bytes(services::kCatchingUpMark)));
         world.start(hub);
     }
     bool is_catching_up() { return w.services(hub).admission.is_catching_up(); }

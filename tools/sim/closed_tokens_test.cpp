@@ -49,7 +49,8 @@ TEST_F(Tokens, AUseOutlastsACrashOfTheIssuerAndALostAnswerIsGivenAgain) {
     ASSERT_EQ(verdict(first), wire::Verdict::granted);
     restart(hub);
     EXPECT_EQ(verdict(w.join(token)), wire::Verdict::used_up);
-    w.disk(first).contents.erase(stack::kTicketFile);
+    w.disk(first).contents.erase("ticket");
+    w.disk(first).contents.erase("ticket.copy");
     restart(first);
     EXPECT_EQ(verdict(first), wire::Verdict::granted);
 }
@@ -123,7 +124,8 @@ TEST_F(Tokens, ARemovedNodeNeedsOneThatWasMadeAfterwards) {
     const std::size_t node = w.join(token);
     ASSERT_TRUE(meet(node, hub, kSoon));
     ASSERT_TRUE(remove(hub, node));
-    w.disk(node).contents.erase(stack::kTicketFile);
+    w.disk(node).contents.erase("ticket");
+    w.disk(node).contents.erase("ticket.copy");
     restart(node);
     EXPECT_EQ(verdict(node), wire::Verdict::removed);
     world.installed(node).application = wire::sign_application(w.invite(hub, {"db"}), id(node));

@@ -93,7 +93,6 @@ struct Member {
     bool is_leaf = false;
     bool lies = false;           // Serves forged copies of other nodes' logs.
     bool has_lost_data = false;  // Its disk was damaged or restored.
-    bool has_lost_records = false;
     bool was_cloned = false;
     std::optional<EventReader> reader;
     std::optional<std::vector<std::string>> allowed;  // Callers of its service, if it exposes one.

@@ -78,7 +78,7 @@ base::Status Workload::decide(Decision decision) {
 void Workload::repeat_lost_decisions() {
     for (const Decision& decision : decisions_) {
         const Member& issuer = members_[decision.issuer];
-        bool is_lost = !decision.was_saved || issuer.has_lost_data || issuer.has_lost_records;
+        bool is_lost = !decision.was_saved || issuer.has_lost_data;
         for (std::size_t node = 0; node < size() && is_lost; ++node)
             if (is_member(node) && members_[node].mesh == issuer.mesh)
                 is_lost = !decision.is_in(owner_.services(node).admission.state().gatekeeper().records());

@@ -1,7 +1,10 @@
 // The faults of long-term operation: hosts that are offline for weeks, wrong clocks, and disk failures.
 
+#include <algorithm>
 #include <array>
+#include <iterator>
 
+#include "host/stack/state/copied_files.hpp"
 #include "host/stack/state/saved_admission.hpp"
 #include "tools/sim/sites.hpp"
 #include "tools/sim/workload_impl.hpp"
@@ -27,7 +30,7 @@ void Workload::finish_restore(std::size_t node) {
     if (is_running(node))
         owner_.services(node).records.finish_restore(world_.now());
     else
-        (void)stack::write_stored(owner_.disk(node), services::kRestoredStore, {});
+        (void)stack::write_stored(owner_.disk(node), services::kRestoredStore, base::as_bytes(services::kCaughtUpMark));
 }
 
 void Workload::end_wear() {
@@ -90,7 +93,8 @@ std::string restore(Workload& w, std::size_t node, base::Rng& rng) {
     w.hold_faults(age + patience);
     w.later(age, [&w, node, by_command, backup = w.owner().disk(node)]() mutable {
         w.member(node).has_lost_data = true;
-        if (by_command) (void)stack::write_stored(backup, services::kRestoredStore, base::as_bytes("yes\n"));
+        if (by_command)
+            (void)stack::write_stored(backup, services::kRestoredStore, base::as_bytes(services::kCatchingUpMark));
         w.restart(node, [&] { w.owner().disk(node) = backup; });
     });
     w.later(age + patience + 1ms, [&w, node] { w.finish_restore(node); });
@@ -112,10 +116,19 @@ std::string clone(Workload& w, std::size_t node, base::Rng& rng) {
     return "as machine " + std::to_string(copy) + for_so_long(length);
 }
 
+// The file's copy is lost too, unless the node would then wait for its operator.
 std::string damage_state(Workload& w, std::size_t node, base::Rng& rng) {
     std::string what;
-    w.restart(node, [&] { what = w.owner().disk(node).damage_small_file(rng); });
-    if (what.starts_with(services::kRecordsStore)) w.member(node).has_lost_records = true;
+    w.restart(node, [&] {
+        Disk& disk = w.owner().disk(node);
+        const auto is_copy = [](const auto& file) { return stack::original_of(file.first) != file.first; };
+        auto before = disk.contents;
+        std::erase_if(disk.contents, is_copy);
+        what = disk.damage_small_file(rng);
+        const std::string name = what.substr(0, what.find(' '));
+        if (name != services::kRecordsStore && name != services::kRestoredStore) before.erase(stack::copy_of(name));
+        std::ranges::copy_if(before, std::inserter(disk.contents, disk.contents.end()), is_copy);
+    });
     return what + " at a restart";
 }
 

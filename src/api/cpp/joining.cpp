@@ -45,8 +45,8 @@ bool has_any(const fs::path& directory, std::initializer_list<std::string_view> 
 
 // Other programs may write to the same directory.
 bool is_made_by_node(const fs::path& entry) {
-    const std::string name = entry.filename().string();
-    return std::ranges::count(services::kStores, stack::original_of(name)) > 0 || name.starts_with("events.state") ||
+    const std::string name(stack::original_of(entry.filename().string()));
+    return std::ranges::count(services::kStores, name) > 0 || name.starts_with("events.state") ||
            name == services::forward::kRulesFile ||
            std::ranges::count(
                std::array<std::string_view, 6>{"key", "lock", "network", "events", "audit.log", stack::kTicketFile},
@@ -172,15 +172,26 @@ base::Result<NodeOptions> options_by(NodeOptions options, const wire::SignedInvi
     return options;
 }
 
+// After a change of authority, the node's ticket or its settings may still be of the former one.
+bool is_of_mesh(const NodeOptions& given, const base::Result<wire::SignedTicket>& kept,
+                const wire::Invitation& invitation) {
+    if (kept && kept->value.mesh != invitation.mesh) return false;
+    const auto trust = stack::read_trust(host::DirectoryFiles(given.data_dir));
+    const base::EndpointId& authority = invitation.authority;
+    return (kept && kept->authority == authority) || given.authority == authority.hex() ||
+           given.second_authority == authority.hex() ||
+           (trust && (trust->now.authority == authority || trust->now.second == authority));
+}
+
 tl::expected<Joined, JoinError> join_in_data_dir(NodeOptions given, const wire::JoinToken& token) {
     const fs::path path = given.data_dir;
     const wire::Invitation& invitation = token.invitation.value;
-    const auto kept = host::read_ticket_file(path / stack::kTicketFile);
+    host::DirectoryFiles files(path);
+    const auto kept = stack::read_saved_ticket(files);
     const bool is_this_token =
         kept && kept->value.issuance && kept->value.issuance->invitation == wire::first_eight(invitation.key.view());
-    const bool is_of_this_mesh = kept ? kept->value.mesh == invitation.mesh && kept->authority == invitation.authority
-                                      : given.authority == invitation.authority.hex();
-    if (is_inhabited(path) && !is_this_token && !is_of_this_mesh) return join_fails(is_data_dir_in_use(path));
+    if (is_inhabited(path) && !is_this_token && !is_of_mesh(given, kept, invitation))
+        return join_fails(is_data_dir_in_use(path));
     if (is_inhabited(path)) given.type.clear();  // The token may change it.
     auto options = options_by(given, token.invitation);
     if (!options) return join_fails(options.error());
@@ -201,8 +212,7 @@ tl::expected<Joined, JoinError> join_in_data_dir(NodeOptions given, const wire::
     if (!ticket) return tl::unexpected(ticket.error());
     if (kept && !ticket->value.is_issuers_own() && ticket->value.decided() < kept->value.decided())
         return token_is_refused({wire::Verdict::removed}, invitation);
-    if (const auto written = host::write_ticket_file(path / stack::kTicketFile, *ticket); !written)
-        return join_fails(written.error());
+    if (const auto written = stack::save_ticket(files, *ticket); !written) return join_fails(written.error());
     return Joined{std::move(*options), *key, true, ticket->value.is_issuers_own()};
 }
 

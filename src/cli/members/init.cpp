@@ -89,7 +89,8 @@ base::Result<base::EndpointId> make_first_node(const fs::path& data_dir, FirstNo
     if (!certificate) return tl::unexpected(certificate.error());
     host::DirectoryFiles files(data_dir);
     base::Status done;
-    if (node.recovered) done = stack::write_stored(files, services::kRestoredStore, base::as_bytes("yes\n"));
+    if (node.recovered)
+        done = stack::write_stored(files, services::kRestoredStore, base::as_bytes(services::kCatchingUpMark));
     if (done) done = stack::save_first_issuer(files, *key, *certificate, node.type, wall_now(), node.name);
     if (done && !existing) done = io::make_folder_of("authority file", node.authority_file);
     if (done && !existing) done = host::create_authority_file(node.authority_file, authority);

@@ -106,7 +106,8 @@ base::Result<Backup> make_backup(const std::filesystem::path& data_dir) {
 // The mark comes first, so that no crash leaves old state without it.
 base::Status restore_backup(const Backup& backup, const std::filesystem::path& data_dir) {
     DirectoryFiles files(data_dir);
-    base::Status written = stack::write_stored(files, services::kRestoredStore, base::as_bytes("yes\n"));
+    base::Status written =
+        stack::write_stored(files, services::kRestoredStore, base::as_bytes(services::kCatchingUpMark));
     for (auto [name, content] : backup.files) {
         if (name == services::topics::kGroupsFile)
             content = base::to_text(wire::restored_group_file(base::as_bytes(content)));
@@ -116,6 +117,7 @@ base::Status restore_backup(const Backup& backup, const std::filesystem::path& d
     for (const auto& [name, content] : backup.files)
         io::remove_file(data_dir / name);
     io::remove_file(data_dir / services::kRestoredStore);
+    io::remove_file(data_dir / stack::copy_of(services::kRestoredStore));
     return written;
 }
 

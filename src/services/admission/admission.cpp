@@ -27,7 +27,7 @@ bool is_goodbye(const wire::SwarmMessage& message) {
 
 bool was_restored(const node::AdmissionConfig& config) {
     const auto mark = config.kept.find(kRestoredStore);
-    return config.authority && mark != config.kept.end() && !mark->second.empty();
+    return config.authority && mark != config.kept.end() && base::as_text(mark->second) != kCaughtUpMark;
 }
 
 }  // namespace

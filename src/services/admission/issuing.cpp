@@ -130,7 +130,10 @@ base::Status Issuing::set_certificate(const wire::SignedCertificate& certificate
 base::Status Issuing::change_invitations(const base::EndpointId& key,
                                          const std::optional<admission::InvitationState>& before) {
     auto saved = stored_invitations_.save(admission::encode_invitations(invitations_), kernel_.now());
-    if (!saved) before ? void(invitations_[key] = *before) : void(invitations_.erase(key));
+    if (saved) return saved;
+    before ? void(invitations_[key] = *before) : void(invitations_.erase(key));
+    // If only the file's copy has failed, the file itself has the change.
+    (void)stored_invitations_.save(admission::encode_invitations(invitations_), kernel_.now());
     return saved;
 }
 

@@ -73,7 +73,7 @@ void RecordExchange::finish_restore(base::TimePoint now) {
 }
 
 void RecordExchange::save_catching_up() {
-    (void)restored_.save(base::as_bytes(admission_.is_catching_up() ? "yes\n" : ""), kernel_.now());
+    (void)restored_.save(base::as_bytes(admission_.is_catching_up() ? kCatchingUpMark : kCaughtUpMark), kernel_.now());
 }
 
 void RecordExchange::check_health(telemetry::HealthBoard& board, base::TimePoint now) const {

@@ -18,9 +18,10 @@ inline constexpr std::string_view kInvitationsStore = "invitations";
 inline constexpr std::string_view kRosterStore = "members";
 inline constexpr std::string_view kRecordsStore = "records";
 inline constexpr std::string_view kClockStore = "clock";
-inline constexpr std::string_view kRestoredStore = "restored";  // Not empty while the node catches up.
+inline constexpr std::string_view kRestoredStore = "restored";  // The node catches up, unless it holds kCaughtUpMark.
 inline constexpr std::array kStores{kCertificateStore, kInvitationsStore, kRosterStore,
                                     kRecordsStore,     kClockStore,       kRestoredStore};
+inline constexpr std::string_view kCatchingUpMark = "catching up\n", kCaughtUpMark = "caught up\n";
 
 using ReportAdmission = std::function<void(AdmissionReport)>;
 

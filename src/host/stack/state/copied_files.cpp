@@ -4,22 +4,28 @@
 #include <array>
 
 #include "base/wire/checksummed.hpp"
-#include "host/stack/state/trust_file.hpp"
+#include "host/stack/state/saved_admission.hpp"
 #include "services/admission/store.hpp"
 
 namespace grapevine::stack {
 
 namespace {
 
-constexpr std::array kCopied{services::kRecordsStore, services::kRosterStore, services::kInvitationsStore,
-                             kTrustFile.name};
-
-std::string copy_of(std::string_view name) {
-    return std::string(name) + ".copy";
-}
+constexpr std::array kCopied{std::string_view(kTicketFile), kTrustFile.name,
+                             services::kRosterStore,        services::kRecordsStore,
+                             services::kInvitationsStore,   services::kRestoredStore};
 
 bool has_copy(std::string_view name) {
     return std::ranges::count(kCopied, name) > 0;
+}
+
+bool is_intact(std::string_view name, std::string_view content) {
+    if (name == kTrustFile.name) return decode_trust(name, content).has_value();
+    if (name == services::kRestoredStore)
+        return content == services::kCatchingUpMark || content == services::kCaughtUpMark;
+    if (name != kTicketFile) return wire::behind_checksum(base::as_bytes(content)).has_value();
+    const auto ticket = wire::parse_admission_text(content);
+    return ticket && wire::open_ticket(ticket->envelope);
 }
 
 enum class Condition : std::uint8_t { intact, damaged, missing, unreadable };
@@ -33,10 +39,8 @@ Inspected inspect(const Files& files, std::string_view name) {
     auto content = files.read({"file", name}, kStoredBytesMax);
     if (!content)
         return {content.error().code == base::ErrorCode::not_found ? Condition::missing : Condition::unreadable};
-    const bool is_intact = original_of(name) == kTrustFile.name
-                               ? decode_trust(name, *content).has_value()
-                               : wire::behind_checksum(base::as_bytes(*content)).has_value();
-    return {is_intact ? Condition::intact : Condition::damaged, std::move(*content)};
+    const Condition condition = is_intact(original_of(name), *content) ? Condition::intact : Condition::damaged;
+    return {condition, std::move(*content)};
 }
 
 // A file that cannot be read may be newer than its copy, so the reader gets its error.
@@ -45,6 +49,10 @@ bool needs_copy(Condition first) {
 }
 
 }  // namespace
+
+std::string copy_of(std::string_view name) {
+    return std::string(name) + ".copy";
+}
 
 std::string_view original_of(std::string_view name) {
     const auto* const found = std::ranges::find(kCopied, name, copy_of);
@@ -72,7 +80,7 @@ void repair_copies(Files& files, const Warn& warn) {
         if (good.condition != Condition::intact || first.content == copy.content) continue;
         const std::string bad = uses_copy ? std::string(name) : copy_of(name);
         const base::Status repaired = files.write({"file", bad}, good.content, Survives::power_cut);
-        if (!repaired) warn(repaired.error().message + "; its content is now saved only once");
+        if (!repaired) warn(repaired.error().message + "; the file could not be repaired");
         if (repaired && (uses_copy || copy.condition == Condition::damaged))
             warn(files.subject({"file", bad}) + ": was damaged or missing, and is repaired; check the disk");
     }

@@ -1,10 +1,9 @@
 #pragma once
 
-// Some files of admission are saved twice, as NAME and NAME.copy: `records`, `members`, `invitations` and `trust`.
-// Nobody else may know what they hold, and a node that loses them can let a removed node in.
+// Some files of admission are saved twice, as NAME and NAME.copy: `ticket`, `trust`, `members`, `records`,
+// `invitations` and `restored`. A node that loses them can be locked out, or let a removed node in.
 //
-// The copy is written second, so NAME is never the older one. Each file has a checksum, and the first that is intact
-// counts.
+// The copy is written second, so NAME is never the older one. The first that is intact counts.
 
 #include <string>
 #include <string_view>
@@ -16,6 +15,7 @@ namespace grapevine::stack {
 inline constexpr std::size_t kStoredBytesMax = 64U << 20U;
 inline constexpr FileName kTrustFile{"trust file", "trust"};
 
+[[nodiscard]] std::string copy_of(std::string_view name);
 // Returns NAME for the copy of NAME, and any other name unchanged.
 [[nodiscard]] std::string_view original_of(std::string_view name);
 // Returns the name of the copy if that must stand in for the file, and otherwise `name`.

@@ -30,11 +30,6 @@ std::optional<T> kept_value(base::Result<T> value, const Warn& warn) {
     return std::nullopt;
 }
 
-base::Result<KeptTrust> read_trust(const Files& files) {
-    const auto text = files.read({kTrustFile.kind, file_to_read(files, kTrustFile.name)}, kTrustFileMax);
-    return text ? decode_trust(files.subject(kTrustFile), *text) : tl::unexpected(text.error());
-}
-
 // The configured tickets: those for our mesh, at most one per authority, and those for other meshes, by mesh name.
 struct Configured {
     std::vector<wire::SignedTicket> own;
@@ -73,7 +68,8 @@ base::Result<Trust> trust_now(const Trust& configured, const std::string& mesh, 
     if (!ticket || ticket->value.mesh != mesh) return configured;
     if (!configured.authority)
         warn("no authority is set, but this node has a ticket; mesh '" + mesh + "' stays closed under authority " +
-             ticket->authority.short_hex() + ". To open it, delete the file '" + kTicketFile + "'");
+             ticket->authority.short_hex() + ". To open it, delete the files '" + kTicketFile + "' and '" +
+             copy_of(kTicketFile) + "'");
     return Trust{ticket->authority};
 }
 
@@ -144,6 +140,11 @@ base::Status add_stores(const Files& files, node::AdmissionConfig& config) {
 
 }  // namespace
 
+base::Result<KeptTrust> read_trust(const Files& files) {
+    const auto text = files.read({kTrustFile.kind, file_to_read(files, kTrustFile.name)}, kTrustFileMax);
+    return text ? decode_trust(files.subject(kTrustFile), *text) : tl::unexpected(text.error());
+}
+
 base::Result<base::Bytes> read_stored(const Files& files, std::string_view name) {
     const auto text = files.read({"file", file_to_read(files, name)}, kStoredBytesMax);
     return text ? base::Result<base::Bytes>(base::to_bytes(*text)) : tl::unexpected(text.error());
@@ -156,7 +157,7 @@ base::Status write_stored(Files& files, std::string_view name, base::ByteView va
 }
 
 base::Result<wire::SignedTicket> read_saved_ticket(const Files& files, std::string_view name) {
-    const auto text = files.read({kTicketKind, name}, kAdmissionFileMax);
+    const auto text = files.read({kTicketKind, file_to_read(files, name)}, kAdmissionFileMax);
     if (!text) return tl::unexpected(text.error());
     auto ticket = wire::parse_admission_text(*text);
     if (!ticket) return base::invalid(files.subject({kTicketKind, name}) + ": " + ticket.error().message);
@@ -164,7 +165,7 @@ base::Result<wire::SignedTicket> read_saved_ticket(const Files& files, std::stri
 }
 
 base::Status save_ticket(Files& files, const wire::SignedTicket& ticket, std::string_view name) {
-    return files.write({kTicketKind, name}, wire::admission_text(ticket) + "\n", Survives::power_cut);
+    return write_with_copy(files, {kTicketKind, name}, wire::admission_text(ticket) + "\n");
 }
 
 base::Status save_first_issuer(Files& files, const base::SecretKey& key, const wire::SignedCertificate& certificate,

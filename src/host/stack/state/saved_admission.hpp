@@ -12,8 +12,8 @@
 //     with a saved ticket and no authority trusts that of the ticket, so a forgotten option does not open its mesh.
 //  4. A bad configured value is an error. A bad saved one is logged and ignored, because the configuration alone must
 //     be able to start a node. So a node whose saved ticket has expired starts without one, and can be given another.
-//  5. An issuer's ticket determines the node's type. If its file is damaged or lost, the node starts without a ticket,
-//     and gets it back from a member.
+//  5. An issuer's ticket determines the node's type. If its file and the copy are lost, the node starts without a
+//     ticket, and gets it back from a member.
 //  6. The values of services/admission/store.hpp are files of their names. Some have a copy (copied_files.hpp).
 
 #include <map>
@@ -42,6 +42,7 @@ struct AdmissionSettings {
 
 // Reads a value of services/admission/store.hpp that a previous incarnation saved.
 base::Result<base::Bytes> read_stored(const Files& files, std::string_view name);
+base::Result<KeptTrust> read_trust(const Files& files);
 base::Result<wire::SignedTicket> read_saved_ticket(const Files& files, std::string_view name = kTicketFile);
 base::Status save_ticket(Files& files, const wire::SignedTicket& ticket, std::string_view name = kTicketFile);
 

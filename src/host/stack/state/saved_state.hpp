@@ -27,7 +27,8 @@
 namespace grapevine::stack {
 
 // Fills in `mesh.admission` and `mesh.known` as of `mesh.started_unix_ms`, and returns this node's state from the file
-// `network`. Repairs files from their copies. `files` is null without a data directory. Errors name the setting at fault.
+// `network`. Repairs files from their copies. `files` is null without a data directory. Errors name the setting at
+// fault.
 base::Result<NetworkState> load_state(const base::EndpointId& self, const AdmissionSettings& settings, Files* files,
                                       MeshConfig& mesh, const Warn& warn);
 
