@@ -53,9 +53,26 @@ TEST_F(DamagedFiles, AFileAndItsCopyRepairEachOther) {
 
 TEST_F(DamagedFiles, ALeafThatLosesItsTicketStaysALeaf) {
     const std::size_t sensor = leaf(hub);
-    w.disk(sensor).contents.erase("ticket");
-    restart(sensor);
-    EXPECT_TRUE(w.run_until([&] { return world.stack(sensor).has_neighbor(); }, kSoon));
+    world.installed(sensor).application.clear();  // It is started without its token.
+    for (const std::string lost : {"ticket", "ticket.copy"}) {
+        w.crash(sensor);
+        w.disk(sensor).contents.erase("ticket");
+        w.disk(sensor).contents.erase(lost);
+        world.start(sensor);
+        EXPECT_TRUE(w.run_until([&] { return world.stack(sensor).has_neighbor(); }, 1min)) << lost;
+    }
+}
+
+TEST_F(DamagedFiles, WithoutItsTrustTheNodeWaitsForItsOperator) {
+    const base::EndpointId second = w.authority_of(w.init("office", "gateway", w.usual_limits())).id();
+    ASSERT_TRUE(w.on(hub, [&](auto& all, auto now) { return all.admission.trust(second, now); }));
+    restart_with_flipped_bits({"trust", "trust.copy"});
+    EXPECT_TRUE(is_catching_up());
+    restart(hub);
+    EXPECT_TRUE(is_catching_up());
+    w.services(hub).records.finish_restore(world.now());
+    restart(hub);
+    EXPECT_FALSE(is_catching_up());
 }
 
 TEST_F(DamagedFiles, ALossIsReportedForTenMinutesAlsoIfTheFileIsWrittenAgain) {

@@ -126,7 +126,8 @@ std::string damage_state(Workload& w, std::size_t node, base::Rng& rng) {
         std::erase_if(disk.contents, is_copy);
         what = disk.damage_small_file(rng);
         const std::string name = what.substr(0, what.find(' '));
-        if (name != services::kRecordsStore && name != services::kRestoredStore) before.erase(stack::copy_of(name));
+        if (name != services::kRecordsStore && name != services::kRestoredStore && name != stack::kTrustFile.name)
+            before.erase(stack::copy_of(name));
         std::ranges::copy_if(before, std::inserter(disk.contents, disk.contents.end()), is_copy);
     });
     return what + " at a restart";

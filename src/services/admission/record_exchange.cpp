@@ -92,7 +92,7 @@ void RecordExchange::check_health(telemetry::HealthBoard& board, base::TimePoint
                         now);
     if (!admission_.is_catching_up()) return void(board.clear(kCatchingUp));
     board.raise(kCatchingUp, "",
-                "this node was restored or has lost its records, and may not know who was removed or has lost rights, "
+                "this node was restored or has lost files, and may not know who was removed or has lost rights, "
                 "so it signs no tickets, and refuses events, forwarded connections and callers. Wait until 'grapevine "
                 "ls' lists a member that you trust and that was there for all those changes, or remove those nodes "
                 "now; then type 'grapevine call finish_restore'",

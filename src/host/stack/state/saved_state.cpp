@@ -5,6 +5,7 @@
 
 #include "host/stack/services.hpp"
 #include "host/stack/state/copied_files.hpp"
+#include "services/admission/core/roster.hpp"
 #include "services/admission/health_codes.hpp"
 #include "services/admission/store.hpp"
 #include "telemetry/health_codes.hpp"
@@ -51,6 +52,28 @@ NetworkState load_network(const Files& files, const base::EndpointId& self, cons
     return own;
 }
 
+// A node that has lost its trust file may have lost an authority, and drops that one's removals. So it catches up.
+// The file is replaced only once that is saved.
+void catch_up_without_trust(Files& files, const AdmissionSettings& settings, node::AdmissionConfig& admission) {
+    const auto trust = read_trust(files);
+    if (trust || trust.error().code != base::ErrorCode::invalid || !admission.authority) return;
+    const base::Bytes mark = base::to_bytes(services::kCatchingUpMark);
+    admission.kept.insert_or_assign(std::string(services::kRestoredStore), mark);
+    const KeptTrust now{
+        settings.mesh, configured_trust(settings).value_or(Trust{}), {admission.authority, admission.second_authority}};
+    if (write_stored(files, services::kRestoredStore, mark))
+        (void)write_with_copy(files, kTrustFile, encode_trust(now));
+}
+
+// Without its ticket, only the roster says that this node would be refused as a full member.
+bool was_leaf(const base::EndpointId& self, const node::AdmissionConfig& admission) {
+    const auto saved = admission.kept.find(services::kRosterStore);
+    if (saved == admission.kept.end()) return false;
+    const auto roster = admission::Roster::decode(saved->second);
+    const admission::RosterEntry* own = roster ? roster->find(self) : nullptr;
+    return own != nullptr && own->is_leaf;
+}
+
 }  // namespace
 
 base::Result<NetworkState> load_state(const base::EndpointId& self, const AdmissionSettings& settings, Files* files,
@@ -59,10 +82,13 @@ base::Result<NetworkState> load_state(const base::EndpointId& self, const Admiss
     auto admission = admission_config(settings, files, {mesh.started_unix_ms}, warn);
     if (!admission) return tl::unexpected(admission.error());
     mesh.admission = std::move(*admission);
+    if (files != nullptr) catch_up_without_trust(*files, settings, mesh.admission);
     if (const auto own = wire::read_ticket(mesh.admission.ticket);
         own && own->value.issuance && own->value.types.size() == 1)
         mesh.type = own->value.types.front();
-    if (const auto own = wire::read_ticket(mesh.admission.ticket); own && own->value.is_for_leaf()) mesh.is_leaf = true;
+    if (const auto own = wire::read_ticket(mesh.admission.ticket);
+        own ? own->value.is_for_leaf() : mesh.admission.authority && was_leaf(self, mesh.admission))
+        mesh.is_leaf = true;
     if (const auto checked = services::check_admission(self, mesh); !checked) {
         const auto is_of_a_member = [](const std::string& name) {
             return name == kTicketFile || name == services::kRosterStore;
