@@ -244,13 +244,16 @@ def a_token_of_the_new_authority_admits_a_node_of_the_former(home):
         hub = hosts.init("home", "--authority-file", home / "former")
         desk = hosts.join(hub, "desk")
         desk.say("mesh", "create", "home", "--out", desk.home)
-        new = desk.home / "home.authority"
+        new, former_token = desk.home / "home.authority", hub.say("invite", "--type", "desk")
         for host in (hub, desk):
             host.say("mesh", "trust", new)
         desk.program.end()
         hub.say("mesh", "delegate", "--authority", new)
         hub.say("mesh", "distrust", home / "former", "--force")
         meet(hub, desk.start("join", hub.say("invite", "--type", "desk")))
+        desk.say("mesh", "distrust", home / "former", "--force")
+        desk.program.end()
+        assert "nothing was changed" in desk.run("join", former_token)[2], "its settings still name that authority"
 
 
 def a_token_whose_use_cannot_be_saved_twice_is_not_used_up(home):

@@ -172,15 +172,16 @@ base::Result<NodeOptions> options_by(NodeOptions options, const wire::SignedInvi
     return options;
 }
 
-// After a change of authority, the node's ticket or its settings may still be of the former one.
+// Whether the node would start with a ticket from this invitation. After a change of authority, its present ticket or
+// its settings may still be of the former one.
 bool is_of_mesh(const NodeOptions& given, const base::Result<wire::SignedTicket>& kept,
                 const wire::Invitation& invitation) {
     if (kept && kept->value.mesh != invitation.mesh) return false;
-    const auto trust = stack::read_trust(host::DirectoryFiles(given.data_dir));
-    const base::EndpointId& authority = invitation.authority;
-    return (kept && kept->authority == authority) || given.authority == authority.hex() ||
-           given.second_authority == authority.hex() ||
-           (trust && (trust->now.authority == authority || trust->now.second == authority));
+    const host::DirectoryFiles files(given.data_dir);
+    const auto config =
+        stack::admission_config({invitation.mesh, invitation.type, given.authority, given.second_authority}, &files, {},
+                                [](const std::string&) {});
+    return config && (config->authority == invitation.authority || config->second_authority == invitation.authority);
 }
 
 tl::expected<Joined, JoinError> join_in_data_dir(NodeOptions given, const wire::JoinToken& token) {

@@ -5,8 +5,8 @@
 #include "api/cpp/joining.hpp"
 #include "api/cpp/node_main_settings.hpp"
 #include "base/encoding.hpp"
-#include "host/files/admission_files.hpp"
 #include "host/files/data_dir.hpp"
+#include "host/files/directory_files.hpp"
 #include "host/stack/state/saved_admission.hpp"
 #include "platform/files/files.hpp"
 #include "platform/process/process.hpp"
@@ -79,7 +79,7 @@ void Settings::add_saved_state() {
     namespace forward = services::forward;
     const std::filesystem::path data_dir = at("data_dir").text();
     if (data_dir.empty()) return;
-    const auto ticket = host::read_ticket_file(data_dir / stack::kTicketFile);
+    const auto ticket = stack::read_saved_ticket(host::DirectoryFiles(data_dir));
     if (ticket && ticket->value.issuance && ticket->value.types != at("type").items)
         values_["type"] = {ticket->value.types, "the node's ticket"};
     const std::filesystem::path path = data_dir / forward::kRulesFile;
