@@ -136,10 +136,16 @@ def all_say_the_same(home):
             top = json.loads(cli.run(home, "top", "--once", "--json")[1])["overall"]
             return {verdict, top, *re.findall(r'grapevine_overall{overall="([a-z]+)"} 1', metrics)}
 
-        cli.wait_until(lambda: said() == {"well"}, 20, "all is well")
+        def wait_for(overall, seconds, what):
+            try:
+                cli.wait_until(lambda: said() == {overall}, seconds, what)
+            except AssertionError as late:
+                raise AssertionError(late, said(), console.get("/api/world")["verdict"], cli.run(home, "health")) from None
+
+        wait_for("well", 20, "all is well")
         victim = state["nodes"][-1]
         os.kill(victim["pid"], signal.SIGKILL)
-        cli.wait_until(lambda: said() == {"critical"}, 20, "a crash is critical")
+        wait_for("critical", 20, "a crash is critical")
         world = console.get("/api/world")
         assert victim["name"] in world["verdict"]["text"] and "signal 9" in world["verdict"]["text"], world["verdict"]
         alert = next(a for a in world["alerts"] if a["kind"] == "node_dead")
@@ -151,7 +157,7 @@ def all_say_the_same(home):
         story = console.get(f"/api/nodes/{victim['id']}")["why"]
         assert story["by"] != victim["name"] and story["events"], story
         console.post(f"/api/nodes/{victim['id']}/restart", {})
-        cli.wait_until(lambda: said() == {"well"}, 30, "it is back")
+        wait_for("well", 30, "it is back")
         over = console.get("/api/timeline?kind=alert_over")["events"]
         assert any(event["node"] == victim["id"] for event in over), over
         assert up.end() == 0
