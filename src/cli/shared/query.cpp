@@ -129,8 +129,10 @@ base::Result<Respondent> connect_to(const host::ControlRoute& route, base::Durat
 
 base::Error error_in(const boost::json::object& answer, std::string_view who) {
     const boost::json::object* error = object_in(answer, "error");
-    if (error == nullptr) return {base::ErrorCode::failed, std::string(who) + ": refused without a reason"};
-    return {services::error_code(text_in(*error, "code")), base::string_member(*error, "message").value_or("refused")};
+    const std::string unexplained = std::string(who) + ": refused without a reason";
+    if (error == nullptr) return {base::ErrorCode::failed, unexplained};
+    const std::string message = text_in(*error, "message");
+    return {services::error_code(text_in(*error, "code")), message.empty() ? unexplained : message};
 }
 
 bool is_ok(const boost::json::object& answer) {

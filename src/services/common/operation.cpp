@@ -140,8 +140,9 @@ base::Result<boost::json::object> decode_control_answer(std::string_view subject
     if (!ok->get_bool()) {
         const boost::json::object* error = base::object_in(*object, "error");
         const boost::json::object detail = error != nullptr ? *error : boost::json::object();
+        const std::string message = base::text_in(detail, "message");
         return base::fail(error_code(base::text_in(detail, "code")),
-                          base::string_member(detail, "message").value_or(prefix + "refused without a reason"));
+                          message.empty() ? prefix + "refused without a reason" : message);
     }
     object->erase("ok");
     return object;

@@ -125,6 +125,8 @@ TEST(NodeReplies, AnswersOfTheSupervisor) {
         "supervisor", R"({"ok":false,"error":{"code":"exhausted","message":"256 run"},"nodes":[]})");
     ASSERT_FALSE(refused);
     EXPECT_EQ(refused.error(), (base::Error{base::ErrorCode::exhausted, "256 run"}));
+    EXPECT_EQ(services::decode_control_answer("supervisor", R"({"ok":false,"error":{"message":""}})").error().message,
+              "supervisor: refused without a reason");
     for (const char* bad : {"", "{}", R"({"ok":1})", "[]"})
         EXPECT_FALSE(services::decode_control_answer("supervisor", bad)) << bad;
 }
