@@ -26,7 +26,6 @@
 #include "platform/process/host_service.hpp"
 #include "platform/process/process.hpp"
 #include "platform/process/standard_streams.hpp"
-#include "services/common/operation.hpp"
 
 namespace grapevine::apps {
 namespace {
@@ -125,14 +124,6 @@ host::ControlRoute within(host::ControlRoute route, base::Duration timeout) {
 base::Result<Respondent> connect_to(const host::ControlRoute& route, base::Duration timeout, io::ControlPeer peer) {
     auto client = host::ControlClient::connect_patiently(within(route, timeout), timeout, peer);
     return client ? base::Result<Respondent>(Respondent{std::move(*client), timeout}) : tl::unexpected(client.error());
-}
-
-base::Error error_in(const boost::json::object& answer, std::string_view who) {
-    const boost::json::object* error = object_in(answer, "error");
-    const std::string unexplained = std::string(who) + ": refused without a reason";
-    if (error == nullptr) return {base::ErrorCode::failed, unexplained};
-    const std::string message = text_in(*error, "message");
-    return {services::error_code(text_in(*error, "code")), message.empty() ? unexplained : message};
 }
 
 bool is_ok(const boost::json::object& answer) {

@@ -17,6 +17,7 @@
 #include "base/time.hpp"
 #include "cli/shared/node_choice.hpp"
 #include "host/control/control.hpp"
+#include "services/common/operation.hpp"
 #include "services/delivery/wire/delivery.hpp"
 
 namespace grapevine::apps {
@@ -39,9 +40,9 @@ struct Reply {
 };
 // Parses a reply. "ok": false is returned as an error.
 base::Result<Reply> read_reply(const base::Result<std::string>& line);
-// is_ok() tests for "ok": true. error_in() extracts the error from a failed answer sent by `who`.
+// Tests for "ok": true.
 bool is_ok(const boost::json::object& answer);
-base::Error error_in(const boost::json::object& answer, std::string_view who = "node");
+using services::error_in;
 
 // A running node, or the supervisor of `grapevine up`, that a command asks.
 struct Respondent {

@@ -131,19 +131,20 @@ std::string encode_control_error(const base::Error& error) {
         {"ok", false}, {"error", boost::json::object{{"code", name(error.code)}, {"message", error.message}}}});
 }
 
+base::Error error_in(const boost::json::object& answer, std::string_view who) {
+    const boost::json::object* error = base::object_in(answer, "error");
+    const boost::json::object detail = error != nullptr ? *error : boost::json::object();
+    const std::string message = base::text_in(detail, "message");
+    return {error_code(base::text_in(detail, "code")),
+            message.empty() ? std::string(who) + ": refused without a reason" : message};
+}
+
 base::Result<boost::json::object> decode_control_answer(std::string_view subject, std::string_view line) {
-    const std::string prefix = std::string(subject) + ": ";
     auto object = base::parse_json_object(subject, line);
     if (!object) return object;
     const boost::json::value* ok = object->if_contains("ok");
-    if (ok == nullptr || !ok->is_bool()) return base::fail(prefix + "an answer without 'ok'");
-    if (!ok->get_bool()) {
-        const boost::json::object* error = base::object_in(*object, "error");
-        const boost::json::object detail = error != nullptr ? *error : boost::json::object();
-        const std::string message = base::text_in(detail, "message");
-        return base::fail(error_code(base::text_in(detail, "code")),
-                          message.empty() ? prefix + "refused without a reason" : message);
-    }
+    if (ok == nullptr || !ok->is_bool()) return base::fail(std::string(subject) + ": an answer without 'ok'");
+    if (!ok->get_bool()) return tl::unexpected(error_in(*object, subject));
     object->erase("ok");
     return object;
 }

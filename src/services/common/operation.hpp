@@ -176,6 +176,8 @@ private:
 // A result as a line of the control socket: {"ok":true,...} or {"ok":false,"error":{"code":...,"message":...}}.
 std::string encode_control_answer(const CallResult& result);
 std::string encode_control_error(const base::Error& error);
+// Returns the error in a failed answer. `who` names the sender, in case the answer gives no reason.
+base::Error error_in(const boost::json::object& answer, std::string_view who = "node");
 // Returns the answer without its "ok" member, or the error it carries. `subject` prefixes the error for a malformed
 // answer.
 base::Result<boost::json::object> decode_control_answer(std::string_view subject, std::string_view line);
