@@ -127,7 +127,9 @@ bool Cluster::agrees() const {
     for (const Child* child : children) {
         if (child->state != ChildState::ready) continue;
         const auto& view = members_.at(child->id).view;
-        if (!view || !view->directory() || *view->directory() != running[child->spec.mesh]) return false;
+        const auto& members = running[child->spec.mesh];
+        if (!view || view->directory() != members) return false;
+        if (members.size() > 1 && view->neighbors().empty()) return false;
     }
     return !running.empty();
 }

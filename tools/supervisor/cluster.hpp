@@ -9,9 +9,10 @@
 //  2. Gateways join the fabric in the same way. They wait for each other only in the order in which they were added, so
 //     there is no deadlock.
 //  3. Seeds are chosen again at each restart, because the former ones may have moved.
-//  4. The cluster has *converged* when every node that should run is ready, and its directory holds exactly the running
-//     nodes of its mesh. Consoles, and nodes that have ended or are stopped by SIGSTOP (*wedged*), do not count. The
-//     time to converge is measured from the last start, exit, wedge or resumption of a node.
+//  4. The cluster has *converged* when every node that should run is ready, its directory holds exactly the running
+//     nodes of its mesh, and it has a neighbour unless it is alone. Consoles, and nodes that have ended or are stopped
+//     by SIGSTOP (*wedged*), do not count. The time to converge is measured from the last start, exit, wedge or
+//     resumption of a node.
 //  5. The boot fails if a node of an initial mesh exits unasked before any node of that mesh was ready.
 
 #include <functional>

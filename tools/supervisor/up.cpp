@@ -351,9 +351,10 @@ Command up_command() {
         .name = "up",
         .details =
             "Each mesh is seeded by its first node; all listen on 127.0.0.1. The nodes end with this command, however "
-            "it ends. It has converged when every running node's directory holds exactly its mesh's running nodes; "
-            "converged_ms counts from the last start of a node (later: from the last end of one). Their telemetry goes "
-            "to a console that ends with them, for its pages and `grapevine telemetry`.",
+            "it ends. It has converged when every running node's directory holds exactly its mesh's running nodes, "
+            "and it has a neighbour unless it is alone; converged_ms counts from the last start of a node (later: "
+            "from the last end of one). Their telemetry goes to a console that ends with them, for its pages and "
+            "`grapevine telemetry`.",
         .codes = "0 ended as asked, 1 failed, 2 usage, 3 not converged when --for was over",
         .flags = up_flags(),
         .run = run_up};

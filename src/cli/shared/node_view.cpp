@@ -34,11 +34,8 @@ NodeView::NodeView(io::Runtime& runtime, std::filesystem::path data_dir, std::fu
 // Ignores "updated" events. They change nothing in this view, and a query for each would keep an idle node busy.
 void NodeView::on_event(const boost::json::object& event) {
     const std::string kind = base::text_in(event, "event");
-    const std::string id = base::text_in(event, "id");
-    if (kind == "neighbor_up")
-        neighbors_.insert(id);
-    else if (kind == "neighbor_down")
-        neighbors_.erase(id);
+    if (kind == "neighbor_up" || kind == "neighbor_down")
+        follower_.ask(Query::status);
     else if (kind == "joined" || kind == "left" || kind == "died" || kind == "stale")
         follower_.ask(Query::directory);
 }

@@ -1,8 +1,8 @@
 #pragma once
 
 // Follows one node's view of its mesh through its control socket (host/control/node_follower.hpp). After an event about
-// a member, it fetches the directory with `ls`. It reads the neighbours once with `status`, and then updates them from
-// events.
+// a member, it fetches the directory with `ls`, and after one about a neighbour, the neighbours with `status`. Events
+// and answers come on different connections, so an answer can be older than an event that arrived before it.
 
 #include <filesystem>
 #include <functional>
