@@ -2,6 +2,7 @@
 """A closed mesh with issuers over time, on real processes: renewal, removal, a stolen issuer, and a peered mesh."""
 
 import json
+import re
 import signal
 import sys
 import time
@@ -253,7 +254,36 @@ def a_token_of_the_new_authority_admits_a_node_of_the_former(home):
         meet(hub, desk.start("join", hub.say("invite", "--type", "desk")))
         desk.say("mesh", "distrust", home / "former", "--force")
         desk.program.end()
-        assert "nothing was changed" in desk.run("join", former_token)[2], "its settings still name that authority"
+        assert "the token is of authority" in desk.run("join", former_token)[2], "its settings still name that one"
+
+        trust, settings = (desk.data_dir / "trust", desk.data_dir / "trust.copy"), desk.data_dir / "settings.toml"
+        for file in trust:
+            file.unlink()
+        present = re.search("its saved ticket is of authority ([0-9a-f]{64})", desk.run("node")[2])[1]
+        for file in (*trust, desk.data_dir / "ticket", desk.data_dir / "ticket.copy"):
+            file.write_text("damaged")
+        assert "its node cannot start" in desk.run("join", former_token)[2]
+        assert "cannot tell whom to trust" in desk.run("node")[2]
+        settings.write_text(re.sub(r"\b[0-9a-f]{64}\b", present, settings.read_text()))
+        for file in trust:
+            file.unlink()
+        meet(hub, desk.start("node"))
+        assert "catching_up" in desk.issues()
+
+
+def a_configured_ticket_keeps_the_mesh_closed_under_its_authority(home):
+    with Hosts(home) as hosts:
+        host = hosts.new()
+        node = "node", "--mesh", "home", "--type", "desk", "--data-dir", host.data_dir, *LOOPBACK
+        host.start(*node).program.end()
+        for folder in (home / "former", home / "new"):
+            folder.mkdir()
+            authority = host.say("mesh", "create", "home", "--out", folder)
+            host.say("mesh", "admit", "--authority", folder / "home.authority", "--id", host.id, "--for", "1w",
+                     "--out", folder / "ticket")
+            host.start(*node, "--authority", authority, "--ticket", folder / "ticket").program.end()
+            host.start(*node).program.says(f"stays closed under authority {authority[:10]}")
+            host.program.end()
 
 
 def a_token_whose_use_cannot_be_saved_twice_is_not_used_up(home):
@@ -284,6 +314,7 @@ if __name__ == "__main__":
     sys.exit(cli.main([no_connection_notices_a_renewal, a_laptop_that_slept_is_back_unless_it_was_removed, the_only_issuer_is_stolen,
                        an_issuer_that_has_moved_renews_and_admits, a_removal_that_would_leave_a_way_in_says_so,
                        a_revocation_gives_no_removal_more_power_than_it_had, the_same_token_admits_a_node_again_whose_ticket_has_lapsed,
-                       a_token_of_the_new_authority_admits_a_node_of_the_former, a_token_whose_use_cannot_be_saved_twice_is_not_used_up,
+                       a_token_of_the_new_authority_admits_a_node_of_the_former,
+                       a_configured_ticket_keeps_the_mesh_closed_under_its_authority, a_token_whose_use_cannot_be_saved_twice_is_not_used_up,
                        a_leaf_and_another_member_than_its_parent_stay_connected_across_renewals, a_leaf_of_a_stolen_hub_is_spared_by_its_id,
                        a_leaf_finds_the_new_issuer_although_it_knew_only_its_former_ticket, a_dead_hub_is_not_seen_again_when_its_session_ends]))

@@ -172,16 +172,24 @@ base::Result<NodeOptions> options_by(NodeOptions options, const wire::SignedInvi
     return options;
 }
 
-// Whether the node would start with a ticket from this invitation. After a change of authority, its present ticket or
-// its settings may still be of the former one.
-bool is_of_mesh(const NodeOptions& given, const base::Result<wire::SignedTicket>& kept,
-                const wire::Invitation& invitation) {
-    if (kept && kept->value.mesh != invitation.mesh) return false;
+// Fails unless the node would start with a ticket from this invitation. After a change of authority, its present ticket
+// or its settings may still be of the former one.
+base::Status check_same_mesh(const NodeOptions& given, const base::Result<wire::SignedTicket>& kept,
+                             const wire::Invitation& invitation) {
+    if (kept && kept->value.mesh != invitation.mesh) return tl::unexpected(is_data_dir_in_use(given.data_dir));
     const host::DirectoryFiles files(given.data_dir);
     const auto config =
         stack::admission_config({invitation.mesh, invitation.type, given.authority, given.second_authority}, &files, {},
                                 [](const std::string&) {});
-    return config && (config->authority == invitation.authority || config->second_authority == invitation.authority);
+    if (!config)
+        return base::invalid(io::file_subject("data directory", given.data_dir) +
+                             ": its node cannot start; 'grapevine node' says why");
+    if (config->authority == invitation.authority || config->second_authority == invitation.authority) return {};
+    base::Error in_use = is_data_dir_in_use(given.data_dir);
+    if (config->authority)
+        in_use.message = "the token is of authority " + invitation.authority.short_hex() + ", but this node trusts " +
+                         config->authority->short_hex() + "; " + in_use.message;
+    return tl::unexpected(in_use);
 }
 
 tl::expected<Joined, JoinError> join_in_data_dir(NodeOptions given, const wire::JoinToken& token) {
@@ -191,8 +199,8 @@ tl::expected<Joined, JoinError> join_in_data_dir(NodeOptions given, const wire::
     const auto kept = stack::read_saved_ticket(files);
     const bool is_this_token =
         kept && kept->value.issuance && kept->value.issuance->invitation == wire::first_eight(invitation.key.view());
-    if (is_inhabited(path) && !is_this_token && !is_of_mesh(given, kept, invitation))
-        return join_fails(is_data_dir_in_use(path));
+    if (is_inhabited(path) && !is_this_token)
+        if (const auto same = check_same_mesh(given, kept, invitation); !same) return join_fails(same.error());
     if (is_inhabited(path)) given.type.clear();  // The token may change it.
     auto options = options_by(given, token.invitation);
     if (!options) return join_fails(options.error());

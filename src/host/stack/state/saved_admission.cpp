@@ -55,22 +55,46 @@ base::Result<Configured> configured_tickets(const AdmissionSettings& settings) {
     return configured;
 }
 
+// The mesh and the authority in a ticket mean nothing unless its signature holds.
+base::Result<wire::SignedTicket> read_intact_ticket(const Files& files) {
+    auto ticket = read_saved_ticket(files);
+    if (!ticket || wire::open_ticket(ticket->envelope)) return ticket;
+    return base::invalid(files.subject({kTicketKind, kTicketFile}) + ": its signature is wrong");
+}
+
+std::string with_copy(std::string_view name) {
+    return "'" + std::string(name) + "' and '" + copy_of(name) + "'";
+}
+
 // If the trust file is damaged, the settings may name an authority that was distrusted. That of the ticket never is.
+// Where neither file tells, the node does not start, because a guess could let strangers in.
 base::Result<Trust> trust_now(const Trust& configured, const std::string& mesh, const Files* kept, const Warn& warn) {
     if (kept == nullptr) return configured;
     const auto told = read_trust(*kept);
     if (told && told->mesh == mesh && told->configured == configured) return told->now;
     const bool is_damaged = !told && told.error().code != base::ErrorCode::not_found;
     if (is_damaged && told.error().code != base::ErrorCode::invalid) return tl::unexpected(told.error());
-    if (is_damaged) warn(told.error().message + "; only the authority of this node's ticket is trusted");
     if (configured.authority && !is_damaged) return configured;
-    const auto ticket = read_saved_ticket(*kept);
-    if (!ticket || ticket->value.mesh != mesh) return configured;
-    if (!configured.authority)
-        warn("no authority is set, but this node has a ticket; mesh '" + mesh + "' stays closed under authority " +
-             ticket->authority.short_hex() + ". To open it, delete the files '" + kTicketFile + "' and '" +
-             copy_of(kTicketFile) + "'");
-    return Trust{ticket->authority};
+    const auto ticket = read_intact_ticket(*kept);
+    if (ticket && ticket->value.mesh == mesh) {
+        if (is_damaged)
+            warn(told.error().message + "; only the authority of this node's ticket is trusted");
+        else
+            warn("no authority is set, but this node has a ticket; mesh '" + mesh + "' stays closed under authority " +
+                 ticket->authority.short_hex() + ". To open it, delete the files " + with_copy(kTicketFile));
+        return Trust{ticket->authority};
+    }
+    if (!ticket && ticket.error().code != base::ErrorCode::not_found && ticket.error().code != base::ErrorCode::invalid)
+        return tl::unexpected(ticket.error());
+    if (is_damaged)
+        return base::invalid(told.error().message +
+                             "; without a saved ticket either, this node cannot tell whom to trust. Name the mesh's "
+                             "present authority in its settings, or both during a change, and then delete the files " +
+                             with_copy(kTrustFile.name));
+    if (ticket || ticket.error().code == base::ErrorCode::not_found) return configured;
+    return base::invalid(ticket.error().message + "; no authority is set, so this node would open mesh '" + mesh +
+                         "'. Name the authority with --authority, or to open the mesh, delete the files " +
+                         with_copy(kTicketFile));
 }
 
 // Orders tickets by validity, then by when their rights were decided, and then by expiry.

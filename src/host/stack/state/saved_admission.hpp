@@ -10,8 +10,9 @@
 //     ignored.
 //  3. The saved authorities apply only while the configured ones are the same as when they were saved. A node
 //     with a saved ticket and no authority trusts that of the ticket, so a forgotten option does not open its mesh.
-//  4. A bad configured value is an error. A bad saved one is logged and ignored, because the configuration alone must
-//     be able to start a node. So a node whose saved ticket has expired starts without one, and can be given another.
+//     If damage hides whom the node trusts, it does not start.
+//  4. A bad configured value is an error. Any other bad saved one is logged and ignored. So a node whose saved
+//     ticket has expired starts without one, and can be given another.
 //  5. An issuer's ticket determines the node's type. If its file and the copy are lost, the node starts without a
 //     ticket, and gets it back from a member.
 //  6. The values of services/admission/store.hpp are files of their names. Some have a copy (copied_files.hpp).

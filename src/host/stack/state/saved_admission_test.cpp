@@ -58,6 +58,21 @@ TEST(SavedAdmission, ASavedTicketKeepsTheMeshClosedWithoutTheOption) {
     EXPECT_EQ(node.config()->ticket, ticket_until(2'000'000'000).envelope);
 }
 
+TEST(SavedAdmission, NoDamageToTheTicketOpensTheMesh) {
+    Configured node;
+    node.settings.authority.clear();
+    node.settings.tickets.clear();
+    const std::string intact = wire::admission_text(ticket_until(2'000'000'000));
+    for (std::size_t at = 0; at < intact.size(); ++at)
+        for (const std::string& text : {intact.substr(0, at), std::string(intact).replace(at, 1, "7")}) {
+            node.files.contents["ticket"] = text;
+            const auto config = node.config();
+            EXPECT_TRUE(!config || config->authority == numbered_key(200).id()) << text;
+        }
+    node.files.contents.erase("ticket");
+    EXPECT_FALSE(node.config()->authority.has_value()) << "the operator opens it";
+}
+
 TEST(SavedAdmission, OfTwoTicketsTheOneThatExpiresLaterCounts) {
     Configured node;
     EXPECT_EQ(node.config()->ticket, ticket_until(2'000'000'000).envelope);
@@ -164,8 +179,7 @@ TEST(SavedAdmission, ADamagedTrustFileBringsNoFormerAuthorityBack) {
     Configured node;
     for (const std::string text : {"", "m", "m open", "m open open open", "m open xyz\n", "M open open\n"}) {
         node.files.contents["trust"] = text;
-        ASSERT_TRUE(node.config()) << text;
-        EXPECT_EQ(node.config()->authority, numbered_key(200).id()) << text;
+        EXPECT_NE(node.error().find("cannot tell whom to trust"), std::string::npos) << text;
     }
     ASSERT_TRUE(save_ticket(node.files, ticket_until(2'000'000'000, numbered_key(201))));
     EXPECT_EQ(node.config()->authority, numbered_key(201).id()) << "the one in the settings was replaced";

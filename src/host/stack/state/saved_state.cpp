@@ -52,17 +52,31 @@ NetworkState load_network(const Files& files, const base::EndpointId& self, cons
     return own;
 }
 
-// A node that has lost its trust file may have lost an authority, and drops that one's removals. So it catches up.
-// The file is replaced only once that is saved.
-void catch_up_without_trust(Files& files, const AdmissionSettings& settings, node::AdmissionConfig& admission) {
+// A node that has lost its trust file may have lost an authority, and drops that one's removals. So it catches up, also
+// if it can start only after its operator has deleted the file. The file is replaced only once that is saved.
+void catch_up_without_trust(Files& files, const AdmissionSettings& settings,
+                            base::Result<node::AdmissionConfig>& admission) {
     const auto trust = read_trust(files);
-    if (trust || trust.error().code != base::ErrorCode::invalid || !admission.authority) return;
+    if (trust || trust.error().code != base::ErrorCode::invalid) return;
     const base::Bytes mark = base::to_bytes(services::kCatchingUpMark);
-    admission.kept.insert_or_assign(std::string(services::kRestoredStore), mark);
-    const KeptTrust now{
-        settings.mesh, configured_trust(settings).value_or(Trust{}), {admission.authority, admission.second_authority}};
-    if (write_stored(files, services::kRestoredStore, mark))
-        (void)write_with_copy(files, kTrustFile, encode_trust(now));
+    const base::Status marked = write_stored(files, services::kRestoredStore, mark);
+    if (!admission) {
+        if (!marked) admission = tl::unexpected(marked.error());
+        return;
+    }
+    admission->kept.insert_or_assign(std::string(services::kRestoredStore), mark);
+    const KeptTrust now{settings.mesh,
+                        configured_trust(settings).value_or(Trust{}),
+                        {admission->authority, admission->second_authority}};
+    if (marked) (void)write_with_copy(files, kTrustFile, encode_trust(now));
+}
+
+// A later start may learn from the saved ticket whom to trust, so that must be the one in use, also a configured one.
+void save_ticket_in_use(Files& files, const base::Bytes& envelope, const Warn& warn) {
+    const auto own = wire::read_ticket(envelope);
+    const auto saved = read_saved_ticket(files);
+    if (!own || (saved && saved->envelope == envelope)) return;
+    if (const auto written = save_ticket(files, *own); !written) warn(written.error().message);
 }
 
 // Without its ticket, only the roster says that this node would be refused as a full member.
@@ -74,15 +88,25 @@ bool was_leaf(const base::EndpointId& self, const node::AdmissionConfig& admissi
     return own != nullptr && own->is_leaf;
 }
 
+// After a change of authority, the settings of a node whose trust file was deleted still name the former one.
+base::Error with_unused_ticket(base::Error error, const Files* files, const MeshConfig& mesh) {
+    if (files == nullptr || !mesh.admission.ticket.empty()) return error;
+    if (const auto saved = read_saved_ticket(*files); saved && saved->value.mesh == mesh.mesh)
+        error.message += "; its saved ticket is of authority " + saved->authority.hex() +
+                         ". If the mesh has changed to that one, name it in the node's settings, beside the former one "
+                         "while that still counts";
+    return error;
+}
+
 }  // namespace
 
 base::Result<NetworkState> load_state(const base::EndpointId& self, const AdmissionSettings& settings, Files* files,
                                       MeshConfig& mesh, const Warn& warn) {
     if (files != nullptr) repair_copies(*files, warn);
     auto admission = admission_config(settings, files, {mesh.started_unix_ms}, warn);
+    if (files != nullptr) catch_up_without_trust(*files, settings, admission);
     if (!admission) return tl::unexpected(admission.error());
     mesh.admission = std::move(*admission);
-    if (files != nullptr) catch_up_without_trust(*files, settings, mesh.admission);
     if (const auto own = wire::read_ticket(mesh.admission.ticket);
         own && own->value.issuance && own->value.types.size() == 1)
         mesh.type = own->value.types.front();
@@ -95,11 +119,13 @@ base::Result<NetworkState> load_state(const base::EndpointId& self, const Admiss
         };
         const bool is_damaged = mesh.admission.ticket.empty() && files != nullptr &&
                                 std::ranges::any_of(files->names(), is_of_a_member) && !read_saved_ticket(*files);
-        if (!settings.authority.empty() && !is_damaged) return tl::unexpected(checked.error());
+        if (!settings.authority.empty() && !is_damaged)
+            return tl::unexpected(with_unused_ticket(checked.error(), files, mesh));
         warn(checked.error().message + "; this node starts without a ticket");
         mesh.admission.ticket.clear();
     }
     if (files == nullptr) return NetworkState{};
+    save_ticket_in_use(*files, mesh.admission.ticket, warn);
     NetworkState network = load_network(*files, self, mesh, warn);
     mesh.known = network.known;
     return network;
