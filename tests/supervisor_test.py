@@ -46,9 +46,9 @@ class Client:
 class Up:
     """A running `grapevine up`, converged."""
 
-    def __init__(self, home, *words, per_mesh="broker=2,gateway=1"):
+    def __init__(self, home, *words, per_mesh="broker=2,gateway=1", up=UP):
         self.home = home
-        self.program = cli.Program(home, *UP, "--per-mesh", per_mesh, *words)
+        self.program = cli.Program(home, *up, "--per-mesh", per_mesh, *words)
 
     def __enter__(self):
         self.first = json.loads(self.program.line(60))["nodes"]
@@ -345,6 +345,23 @@ def events_are_told_in_words(home):
         assert any("  supervisor  " in line for line in seen), seen
 
 
+def a_link_to_the_console_is_not_enough_to_converge(home):
+    words = "up", "--meshes", "1", "--json", "--console", "127.0.0.1:0", "--allow-faults"
+    with Up(home, per_mesh="broker=2", up=words) as up, up.client() as client, socket.socket(socket.AF_UNIX) as fault:
+        one, other = up.ready("mesh1", "broker")
+
+        def has_console(node):
+            status = json.loads(cli.run(home, "status", "--json", "--data-dir", node["data_dir"])[1])
+            return any(".console." in neighbor["name"] for neighbor in status["neighbors"])
+
+        cli.wait_until(lambda: has_console(one) and has_console(other), 30, "both have a link to the console")
+        fault.connect(one["data_dir"] + "/control.sock")
+        fault.sendall(json.dumps({"op": "fault", "loss": 1, "peers": [other["id"]]}).encode() + b"\n")
+        cli.wait_until(lambda: not client.ask("list")["converged"], 30, "up notices")
+        fault.close()
+        cli.wait_until(lambda: client.ask("list")["converged"], 60, "they have converged again")
+
+
 if __name__ == "__main__":
     sys.exit(cli.main([spawns_into_an_old_and_a_new_mesh, a_killed_one_is_missed_by_its_mesh, a_stopped_one_leaves,
                        a_restarted_one_is_the_same, a_wedged_one_is_suspected_and_comes_back,
@@ -353,4 +370,4 @@ if __name__ == "__main__":
                        logs_are_followed, what_is_wrong_is_refused_by_name, clients_do_not_wait_for_each_other,
                        killed_outright_it_leaves_nothing, a_run_for_a_time_ends_with_what_was_added,
                        which_one_is_meant_must_be_clear, a_closed_one_admits_what_it_spawns,
-                       events_are_told_in_words]))
+                       events_are_told_in_words, a_link_to_the_console_is_not_enough_to_converge]))

@@ -129,7 +129,8 @@ bool Cluster::agrees() const {
         const auto& view = members_.at(child->id).view;
         const auto& members = running[child->spec.mesh];
         if (!view || view->directory() != members) return false;
-        if (members.size() > 1 && view->neighbors().empty()) return false;
+        const auto is_member = [&](const std::string& id) { return members.contains(id); };
+        if (members.size() > 1 && std::ranges::none_of(view->neighbors(), is_member)) return false;
     }
     return !running.empty();
 }
