@@ -9,7 +9,7 @@ namespace grapevine::services::topics {
 
 base::Status Engine::check_start(const std::string& pattern, const wire::ReadStart& start) const {
     if (!start.is_by_age() && start.published_before_ms > port_.unix_ms())
-        return base::invalid("start: that time is in the future");
+        return base::invalid("the time to start at is in the future");
     return wire::check_pattern(pattern);
 }
 
