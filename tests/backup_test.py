@@ -35,13 +35,16 @@ def a_restored_hub_learns_what_it_has_missed(home):
         assert spare.id == hub.id and "catching_up" in spare.issues()
         meet(spare, stolen.start("node"))
         cli.wait_until(lambda: "not allowed yet" in "".join(stolen.run("why", "home.hub/pg")[1:]), 20, "the thief comes first, and gets nothing")
+        code, _, err = stolen.run("request", "home.hub", "hello")
+        assert code != 0 and "not allowed yet" in err, "nor from a service that is open to all members"
+        assert "does not work until" in spare.run("invite")[2]
         meet(spare, *(host.start("node") for host in (nas, desk, late)))
         cli.wait_until(lambda: spare.members()[stolen.id]["state"] == "removed", 20, "it has learned of the removal")
         assert "catching_up" in spare.issues()
         spare.say("call", "finish_restore")
         assert "catching_up" not in spare.issues()
         assert {spare.members()[host.id]["state"] for host in (nas, desk, late)} == {"present"}
-        assert nas.run("why", "home.hub/pg")[0] == 0
+        assert nas.run("why", "home.hub/pg")[0] == 0 and nas.say("request", "home.hub", "hello") == "hello"
         assert hosts.new().run("join", used, "--bind", "127.0.0.1:0")[0] == 5, "a token is not used twice"
         hosts.join(spare, "phone")
 

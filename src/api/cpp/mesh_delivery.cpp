@@ -56,7 +56,7 @@ Result<std::vector<std::string>> MeshPart::access_rule(const std::string& name, 
 std::optional<Answer> MeshPart::refusal_for(const base::EndpointId& peer, std::vector<std::string>& allowed) {
     const services::Credentials& credentials = host_.stack().services()->admission;
     const bool is_for_all = allowed.empty() ? !credentials.authority() : allowed.front() == services::kAnybody;
-    if (is_for_all || peer == host_.stack().id()) return std::nullopt;
+    if ((is_for_all && !credentials.is_catching_up()) || peer == host_.stack().id()) return std::nullopt;
     const services::Caller caller = stack::caller_of(host_.stack(), peer);
     if (!caller.is_among(allowed)) services::pin_names(allowed, credentials, services::Credentials::Hosts::older);
     const std::string refusal = services::refusal_of(caller, allowed, credentials);

@@ -30,6 +30,8 @@ std::string token_line(const boost::json::object& answer) {
     if (!flag_in(answer, "leads_from_outside"))
         cli::complain("it works only in this host's network; for other hosts, " + text_in(answer, "node") +
                       " needs --advertise with a public address, or --relay");
+    if (flag_in(answer, "is_catching_up"))
+        cli::complain("it does not work until " + text_in(answer, "node") + " has caught up; see 'grapevine health'");
     return text_in(answer, "token") + '\n';
 }
 

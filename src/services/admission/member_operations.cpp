@@ -276,6 +276,7 @@ CallResult MemberHandler::invite() {
     json::object answer = invitation_row(key, issuing_.invitations().at(key));
     answer["token"] = wire::token_text(token);
     answer["leads_from_outside"] = std::ranges::any_of(token.invitation.value.addrs, leads_from_outside);
+    answer["is_catching_up"] = admission_.is_catching_up();
     return done({}, std::move(answer));
 }
 
@@ -408,8 +409,8 @@ std::vector<Operation> member_operations() {
                   .secret(),
               P::flag("leaf", "it admits leaves only"), P::flag("ephemeral", "its nodes are forgotten when they leave"),
               P::flag("no_topics", "grant no topics; the default is all")}),
-         "token, leads_from_outside, id, type, host, is_hub, is_leaf, state, used, uses, is_ephemeral, expires_unix_s, "
-         "publish[], subscribe[], keep[], control, node, mesh, has_neighbor",
+         "token, leads_from_outside, is_catching_up, id, type, host, is_hub, is_leaf, state, used, uses, is_ephemeral, "
+         "expires_unix_s, publish[], subscribe[], keep[], control, node, mesh, has_neighbor",
          at_desk<&MemberHandler::invite>},
         {"withdraw",
          "make a token invalid; needs the issuer that made it",
