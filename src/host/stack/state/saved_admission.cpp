@@ -71,7 +71,7 @@ std::string with_copy(std::string_view name) {
 base::Result<Trust> trust_now(const Trust& configured, const std::string& mesh, const Files* kept, const Warn& warn) {
     if (kept == nullptr) return configured;
     const auto told = read_trust(*kept);
-    if (told && told->mesh == mesh && told->configured == configured) return told->now;
+    if (told && told->mesh == mesh && told->configured.has_authorities_of(configured)) return told->now;
     const bool is_damaged = !told && told.error().code != base::ErrorCode::not_found;
     if (is_damaged && told.error().code != base::ErrorCode::invalid) return tl::unexpected(told.error());
     if (configured.authority && !is_damaged) return configured;

@@ -8,9 +8,9 @@
 //  2. If there is both a configured and a saved ticket, the valid one is used. If both are valid, the one that was
 //     signed last wins, or else the one that expires later. A saved ticket for another mesh, authority or node is
 //     ignored.
-//  3. The saved authorities apply only while the configured ones are the same as when they were saved. A node
-//     with a saved ticket and no authority trusts that of the ticket, so a forgotten option does not open its mesh.
-//     If damage hides whom the node trusts, it does not start.
+//  3. The saved authorities apply only while the configured ones are the same as when they were saved. Other configured
+//     ones replace them. A node with a saved ticket and no authority trusts that of the ticket, so a forgotten option
+//     does not open its mesh. If damage hides whom the node trusts, it does not start.
 //  4. A bad configured value is an error. Any other bad saved one is logged and ignored. So a node whose saved
 //     ticket has expired starts without one, and can be given another.
 //  5. An issuer's ticket determines the node's type. If its file and the copy are lost, the node starts without a

@@ -79,6 +79,17 @@ void save_ticket_in_use(Files& files, const base::Bytes& envelope, const Warn& w
     if (const auto written = save_ticket(files, *own); !written) warn(written.error().message);
 }
 
+// If the settings have overruled the trust file, a return to the earlier settings must not bring its authorities back.
+void replace_overruled_trust(Files& files, const AdmissionSettings& settings, const node::AdmissionConfig& admission,
+                             const Warn& warn) {
+    const auto saved = read_trust(files);
+    const Trust now{admission.authority, admission.second_authority};
+    if (!saved || settings.authority.empty() || admission.ticket.empty() || saved->now.has_authorities_of(now)) return;
+    const KeptTrust trust{settings.mesh, configured_trust(settings).value_or(Trust{}), now};
+    if (const auto written = write_with_copy(files, kTrustFile, encode_trust(trust)); !written)
+        warn(written.error().message);
+}
+
 // Without its ticket, only the roster says that this node would be refused as a full member.
 bool was_leaf(const base::EndpointId& self, const node::AdmissionConfig& admission) {
     const auto saved = admission.kept.find(services::kRosterStore);
@@ -126,6 +137,7 @@ base::Result<NetworkState> load_state(const base::EndpointId& self, const Admiss
     }
     if (files == nullptr) return NetworkState{};
     save_ticket_in_use(*files, mesh.admission.ticket, warn);
+    replace_overruled_trust(*files, settings, mesh.admission, warn);
     NetworkState network = load_network(*files, self, mesh, warn);
     mesh.known = network.known;
     return network;

@@ -19,6 +19,9 @@ struct Trust {
     std::optional<base::EndpointId> authority{};
     std::optional<base::EndpointId> second{};
     friend bool operator==(const Trust&, const Trust&) = default;
+    [[nodiscard]] bool has_authorities_of(const Trust& other) const {
+        return *this == other || *this == Trust{other.second, other.authority};
+    }
 };
 // Authorities that a node learned while running. They apply only while the configuration still equals `configured`.
 struct KeptTrust {
