@@ -10,10 +10,17 @@
 namespace grapevine::apps {
 namespace {
 
-base::Result<wire::SignedCertificate> sign_delegation(const cli::Parsed& parsed, const base::EndpointId& issuer) {
+// `ticket` is the node's present one, or empty. Its certificate gives the defaults of --ticket-life and --grace.
+base::Result<wire::SignedCertificate> sign_delegation(const cli::Parsed& parsed, const base::EndpointId& issuer,
+                                                      std::string_view ticket = {}) {
     const auto authority = authority_of(parsed);
     auto certificate = certificate_of(parsed, "--for");
     if (!authority || !certificate) return tl::unexpected(authority ? certificate.error() : authority.error());
+    if (const auto own = wire::parse_admission_text(ticket); own && own->value.issuance) {
+        const wire::IssuerCertificate& present = own->value.issuance->certificate.value;
+        if (!parsed.has("--ticket-life")) certificate->ticket_life_s = present.ticket_life_s;
+        if (!parsed.has("--grace")) certificate->grace_s = present.grace_s;
+    }
     certificate->mesh = authority->mesh;
     certificate->issuer = issuer;
     certificate->rights.types = split_commas(parsed.text("--types"));
@@ -38,10 +45,13 @@ int run_delegate(const cli::Parsed& parsed) {
     auto node = connect_node(parsed);
     const auto status = node ? node->ask(R"({"op":"status"})") : tl::unexpected(node.error());
     if (!status) return fail_query(status.error());
+    const auto admission = node->ask(R"({"op":"admission"})");
+    if (!admission) return fail_query(admission.error());
     const auto id = base::EndpointId::parse(text_in(status->value, "id"));
-    const auto certificate = !id                          ? tl::unexpected(id.error())
-                             : parsed.positionals.empty() ? sign_delegation(parsed, *id)
-                                                          : wire::parse_certificate_text(parsed.positionals[0]);
+    const auto certificate = !id ? tl::unexpected(id.error())
+                             : parsed.positionals.empty()
+                                 ? sign_delegation(parsed, *id, text_in(admission->value, "ticket"))
+                                 : wire::parse_certificate_text(parsed.positionals[0]);
     if (!certificate) return cli::fail_with(certificate.error());
     const auto told = node->ask(R"({"op":"delegate","certificate":")" + wire::certificate_text(*certificate) + "\"}");
     return show_reply(parsed, told, [&](const boost::json::object& answer) {
@@ -67,10 +77,10 @@ Command mesh_delegate_command() {
             .arguments = {"[CERTIFICATE]", 0, 1},
             .summary = "make a member an issuer, which admits nodes and renews their tickets",
             .details =
-                "With --authority, the node that runs on this host becomes an issuer, or stays one for longer. To keep "
-                "the authority off that "
-                "host, add --id on another one: it prints a certificate, which is not secret. Then give that as "
-                "CERTIFICATE on the node's host. An issuer with limits cannot grant --observe or --manage.",
+                "With --authority, the node that runs on this host becomes an issuer, or stays one for longer. "
+                "--ticket-life and --grace then default to those of its present ticket's issuer. To keep the authority "
+                "off that host, add --id on another one: it prints a certificate, which is not secret. Then give "
+                "that as CERTIFICATE on the node's host. An issuer with limits cannot grant --observe or --manage.",
             .codes = kIssuerCodes,
             .flags = joined_flags(joined_flags(own, certificate_flags()), query_flags()),
             .run = run_delegate};
