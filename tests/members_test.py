@@ -271,6 +271,56 @@ def a_token_of_the_new_authority_admits_a_node_of_the_former(home):
         assert "catching_up" in desk.issues()
 
 
+def a_restored_hub_does_not_undo_a_change_of_authority(home):
+    with Hosts(home) as hosts:
+        hub = hosts.new().start("init", "home", "--bind", forward.free_address(), "--authority-file", home / "former",
+                                "--ticket-life", "2d")
+        away = hosts.join(hub, "laptop")
+        meet(hub, away)
+        away.program.end()
+        hub.say("mesh", "create", "home", "--out", hub.home)
+        new = hub.home / "home.authority"
+        hub.say("mesh", "trust", new)
+        hub.say("mesh", "delegate", "--authority", new)
+        own = hub.members()[hub.id]
+        desk = hosts.join(hub, "desk")
+        assert hub.members()[desk.id]["expires_unix_s"] - own["last_seen_unix_s"] < 3 * 86400, "the life of tickets stays"
+        hub.say("backup", home / "backup")
+        cli.wait_until(lambda: "would need new tokens: " + away.name in hub.run("mesh", "distrust", home / "former")[2], 20,
+                       "the laptop is named")
+        hub.say("mesh", "distrust", home / "former", "--force")
+        hub.program.end()
+
+        spare = hosts.new().start("restore", home / "backup")
+        assert "trusts two authorities" in spare.run("call", "finish_restore")[2] and "catching_up" in spare.issues()
+        spare.say("mesh", "distrust", home / "former", "--force")
+        spare.say("call", "finish_restore")
+        spare.program.end()
+        spare = hosts.new().start("restore", home / "backup")
+        spare.say("call", "finish_restore", "both_authorities=true")
+        assert "catching_up" not in spare.issues()
+
+
+def settings_that_have_dropped_an_authority_do_so_for_good(home):
+    with Hosts(home) as hosts:
+        host, ids = hosts.new(), {}
+        node = "node", "--mesh", "home", "--type", "desk", "--data-dir", host.data_dir, *LOOPBACK
+        host.start(*node)
+        for name in ("former", "new"):
+            (home / name).mkdir()
+            ids[name] = host.say("mesh", "create", "home", "--out", home / name)
+            host.say("mesh", "admit", "--authority", home / name / "home.authority", "--id", host.id, "--for", "1w",
+                     "--out", home / name / "ticket")
+        host.say("mesh", "give", "--close", home / "former" / "ticket")
+        host.say("mesh", "trust", ids["new"])
+        host.say("mesh", "give", home / "new" / "ticket")
+        host.program.end()
+        for options in (("--authority", ids["new"]), ()):
+            trusted = host.start(*node, *options).say("call", "admission")
+            assert ids["new"] in trusted and ids["former"] not in trusted, options
+            host.program.end()
+
+
 def a_configured_ticket_keeps_the_mesh_closed_under_its_authority(home):
     with Hosts(home) as hosts:
         host = hosts.new()
@@ -314,7 +364,8 @@ if __name__ == "__main__":
     sys.exit(cli.main([no_connection_notices_a_renewal, a_laptop_that_slept_is_back_unless_it_was_removed, the_only_issuer_is_stolen,
                        an_issuer_that_has_moved_renews_and_admits, a_removal_that_would_leave_a_way_in_says_so,
                        a_revocation_gives_no_removal_more_power_than_it_had, the_same_token_admits_a_node_again_whose_ticket_has_lapsed,
-                       a_token_of_the_new_authority_admits_a_node_of_the_former,
+                       a_token_of_the_new_authority_admits_a_node_of_the_former, a_restored_hub_does_not_undo_a_change_of_authority,
+                       settings_that_have_dropped_an_authority_do_so_for_good,
                        a_configured_ticket_keeps_the_mesh_closed_under_its_authority, a_token_whose_use_cannot_be_saved_twice_is_not_used_up,
                        a_leaf_and_another_member_than_its_parent_stay_connected_across_renewals, a_leaf_of_a_stolen_hub_is_spared_by_its_id,
                        a_leaf_finds_the_new_issuer_although_it_knew_only_its_former_ticket, a_dead_hub_is_not_seen_again_when_its_session_ends]))

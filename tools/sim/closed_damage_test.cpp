@@ -63,6 +63,22 @@ TEST_F(DamagedFiles, ALeafThatLosesItsTicketStaysALeaf) {
     }
 }
 
+TEST_F(DamagedFiles, ALeafThatForgetsThatItIsOneAsksForARestart) {
+    const std::size_t sensor = leaf(hub);
+    world.installed(sensor).application.clear();
+    w.crash(sensor);
+    for (const std::string lost : {"ticket", "ticket.copy", "members", "members.copy"})
+        w.disk(sensor).contents[lost] = "damaged";
+    world.start(sensor);
+    const auto asks = [&] {
+        const telemetry::HealthIssue* issue = world.process(sensor).health.find(services::kNotAdmitted);
+        return issue != nullptr && issue->text.find("Restart it") != std::string::npos;
+    };
+    EXPECT_TRUE(w.run_until(asks, 1min));
+    restart(sensor);
+    EXPECT_TRUE(w.run_until([&] { return world.stack(sensor).has_neighbor(); }, 1min));
+}
+
 TEST_F(DamagedFiles, WithoutItsTrustTheNodeWaitsForItsOperator) {
     const base::EndpointId second = w.authority_of(w.init("office", "gateway", w.usual_limits())).id();
     ASSERT_TRUE(w.on(hub, [&](auto& all, auto now) { return all.admission.trust(second, now); }));
@@ -73,6 +89,31 @@ TEST_F(DamagedFiles, WithoutItsTrustTheNodeWaitsForItsOperator) {
     w.services(hub).records.finish_restore(world.now());
     restart(hub);
     EXPECT_FALSE(is_catching_up());
+}
+
+TEST_F(DamagedFiles, RemovalsOutlastATimeInWhichTheirAuthorityIsNotTrusted) {
+    const base::EndpointId former = *w.services(hub).admission.authority();
+    const base::SecretKey next = base::SecretKey::generate();
+    const auto on_hub = [&](auto change) {
+        return w.on(hub, [&](auto& all, auto now) { return change(all.admission, now); });
+    };
+    wire::AdmissionTicket fields = ticket(hub);
+    fields.issuance.reset();
+    ASSERT_TRUE(on_hub([&](auto& admission, auto now) { return admission.trust(next.id(), now); }));
+    ASSERT_TRUE(
+        on_hub([&](auto& admission, auto now) { return admission.take_ticket(wire::sign_ticket(next, fields), now); }));
+    ASSERT_TRUE(on_hub([&](auto& admission, auto now) { return admission.distrust(former, now); }));
+    for (int start = 0; start < 2; ++start) {  // Each new record saves the file.
+        const wire::Removal removal{base::SecretKey::generate().id(), fields.signed_unix_ms};
+        const auto record = wire::sign_record(next, {"home", fields.expires_unix_s, {}, removal});
+        ASSERT_TRUE(w.on(hub, [&](auto& all, auto now) { return all.records.publish(record->envelope, now); }));
+        restart(hub);
+    }
+    EXPECT_FALSE(knows_removal());
+    ASSERT_TRUE(on_hub([&](auto& admission, auto now) { return admission.trust(former, now); }));
+    EXPECT_TRUE(knows_removal());
+    world.start(laptop);
+    EXPECT_FALSE(meet(laptop, hub, 1min));
 }
 
 TEST_F(DamagedFiles, ALossIsReportedForTenMinutesAlsoIfTheFileIsWrittenAgain) {

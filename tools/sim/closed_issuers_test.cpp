@@ -299,6 +299,57 @@ TEST_F(Issuers, ANewAuthorityTakesOverOnlyTheMembersThatWereThere) {
     EXPECT_FALSE(remove(hub, late)) << "its ticket is of the former authority";
 }
 
+TEST_F(Issuers, AnIssuerThatHasMissedARemovalDoesNotUndoItUnderANewAuthority) {
+    const std::size_t behind = second_issuer(), stolen = member(hub);
+    const base::EndpointId next = w.authority_of(w.init("home", "unused", w.usual_limits())).id();
+    const auto trust = [&](auto& all, auto now) { return all.admission.trust(next, now); };
+    const auto take_over = [&](std::size_t issuer) {
+        ASSERT_TRUE(w.on(issuer, trust));
+        world.installed(issuer).admission.authority = next.hex();
+        w.delegate(issuer, w.usual_limits());
+        w.run_for(kSoon);
+    };
+    w.run_for(1min);
+    for (const std::size_t node : {behind, stolen})
+        w.crash(node);
+    ASSERT_TRUE(remove(hub, stolen));
+    take_over(hub);
+    w.crash(hub);
+    for (const std::size_t node : {behind, stolen})
+        world.start(node);
+    take_over(behind);
+    ASSERT_TRUE(w.on(stolen, trust));
+    ASSERT_TRUE(meet(stolen, behind, 1min));
+    renew_all();
+    ASSERT_EQ(wire::read_ticket(w.saved_ticket(stolen))->authority, next);
+    world.start(hub);  // Its settings name only the new authority.
+    EXPECT_TRUE(meet(hub, behind, 2min));
+    EXPECT_TRUE(w.run_until([&] { return !w.knows(behind, stolen) && !w.knows(hub, stolen); }, 1min));
+}
+
+TEST_F(Issuers, OneThatIsLateForAChangeOfAuthorityGetsTheRemovalsOfTheFormer) {
+    const std::size_t late = second_issuer(), stolen = member(hub);
+    const base::EndpointId former = w.authority_of(hub).id();
+    const base::EndpointId next = w.authority_of(w.init("home", "unused", w.usual_limits())).id();
+    const auto take_over = [&](std::size_t issuer) {
+        ASSERT_TRUE(w.on(issuer, [&](auto& all, auto now) { return all.admission.trust(next, now); }));
+        world.installed(issuer).admission.authority = next.hex();
+        w.delegate(issuer, w.usual_limits());
+    };
+    w.run_for(1min);
+    for (const std::size_t node : {late, stolen})
+        w.crash(node);
+    ASSERT_TRUE(remove(hub, stolen));
+    take_over(hub);
+    ASSERT_TRUE(w.on(hub, [&](auto& all, auto now) { return all.admission.distrust(former, now); }));
+    w.run_for(10min);  // Gossip has forgotten the removal.
+    world.start(late);
+    take_over(late);
+    ASSERT_TRUE(meet(hub, late, 2min));
+    w.run_for(kSoon);
+    EXPECT_NE(records(late).voiding(former, ticket(stolen)), nullptr);
+}
+
 TEST(ClosedYear, InAMonthNoHonestNodeIsShutOutAndNoRemovedOneComesBack) {
     const ClosedYearReport report = run_closed_year({1, 16, 30});
     EXPECT_EQ(report.findings, std::vector<std::string>());

@@ -138,10 +138,12 @@ std::string revoke(Workload& w, std::size_t node, base::Rng&) {
     return "serial " + std::to_string(old);
 }
 
-// Temporarily trusts a second authority, as during rotation. It has signed nothing, so no node may be expelled.
+// Temporarily trusts a second authority, as during rotation. It has signed no ticket, so no node may be expelled,
+// although it removes this one. That removal must outlast the trust.
 std::string trust(Workload& w, std::size_t node, base::Rng& rng) {
     if (!takes_tickets_by_hand(w, node)) return "";
-    const base::EndpointId second = base::SecretKey::from_seed(base::Bytes(32, 201))->id();
+    const base::SecretKey key = *base::SecretKey::from_seed(base::Bytes(32, 201));
+    const base::EndpointId second = key.id();
     const auto expect = [&w, node](bool holds, std::string_view what) {
         if (!holds) w.judge().find(to_text(w.life(node)) + ": " + std::string(what));
     };
@@ -151,10 +153,15 @@ std::string trust(Workload& w, std::size_t node, base::Rng& rng) {
            "it does not report its second authority");
     expect(w.stack(node).services()->admission.members_by(second).empty(),
            "a member is admitted by an authority that signed no ticket");
-    w.later(rng.between(100ms, 10s), node, [&w, node, second, expect] {
+    const wire::Removal removal{w.stack(node).id(), kWallClockStart, true};
+    const base::Bytes record = wire::sign_record(key, {"mesh2", wire::kExpiryMax, {}, removal})->envelope;
+    (void)w.stack(node).services()->records.publish(record, w.now());  // Its disk may be full.
+    w.later(rng.between(100ms, 10s), node, [&w, node, second, record, expect] {
         expect(w.stack(node).services()->admission.distrust(second, w.now()).has_value(),
                "it may not distrust its second authority");
         expect(!w.stack(node).services()->admission.view().second_authority, "it still trusts its second authority");
+        expect(w.stack(node).services()->admission.state().gatekeeper().former_records().has(record),
+               "it has dropped a removal by its former authority");
     });
     return "a second authority";
 }

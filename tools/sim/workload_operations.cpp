@@ -26,7 +26,7 @@ constexpr std::array kOperations{
     Operation{"expose", 4, operation::expose, "Node::set_forwarding Delivery::serve_control"},
     Operation{"call", 8, operation::call, ""},
     Operation{"invite", 4, operation::invite, "Issuing::invite Issuing::withdraw"},
-    Operation{"remove", 2, operation::remove, "Issuing::remove RecordExchange::publish"},
+    Operation{"remove", 2, operation::remove, "Issuing::remove RecordExchange::publish RecordExchange::spread"},
     Operation{"amend", 4, operation::amend, "Issuing::amend"},
     Operation{"delegate", 2, operation::delegate, "Issuing::set_certificate"},
     Operation{"peer", 3, operation::peer, "Issuing::peer"},

@@ -160,6 +160,7 @@ base::Result<bool> Admission::take_record(base::ByteView envelope, std::optional
     const base::WallTime wall = state_.wall(kernel_.now());
     admission::Effects effects;
     auto taken = state_.gatekeeper().take_record(envelope, learned.value_or(wall), wall, effects);
+    if (learned && !taken) state_.gatekeeper().keep_former(envelope, *learned, wall);
     if (learned)
         std::erase_if(effects, [](const auto& one) { return std::holds_alternative<admission::RecordTaken>(one); });
     tell_revoked(effects, {envelope.begin(), envelope.end()});

@@ -117,6 +117,8 @@ std::string AdmissionHealth::refusal_text(const AdmissionNews& news) const {
                " is closed, and this node has no ticket: ask whoever runs the mesh to sign one " +
                "for it (grapevine mesh admit --authority FILE --for 30d --id " + view_.addr().id.hex() + ")";
     }
+    if (ticket->value.is_for_leaf() && !view_.node().is_leaf())
+        return text + "This node got that ticket while it ran as a full member. Restart it, and it will be a leaf";
     return text + "This node shows a ticket of authority " + ticket->authority.short_hex() + " until " +
            admission::utc_text(ticket->value.expires_unix_s) + ", and its own clock says " +
            admission::utc_text(admission_.state().reading(view_.now()).system.unix_ms / 1000);

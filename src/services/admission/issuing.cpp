@@ -123,7 +123,24 @@ base::Status Issuing::set_certificate(const wire::SignedCertificate& certificate
     audit("delegate", certificate.authority,
           "this node is an issuer until " + admission::utc_text(certificate.value.expires_unix_s));
     look_after_certificate();
-    return admission_.take_ticket(*ticket, now);
+    const base::Status taken = admission_.take_ticket(*ticket, now);
+    repeat_removals();
+    return taken;
+}
+
+// Issuers renew the former authority's tickets under the new one, and one of them may have missed a removal.
+void Issuing::repeat_removals() {
+    const admission::Issuer self(key_, *certificate_);
+    const admission::Records& records = gatekeeper().records();
+    std::vector<wire::AdmissionTicket> removed;
+    for (const auto& [id, member] : roster_.members())
+        if (auto ticket = wire::read_ticket(member.ticket);
+            ticket && records.needs_token(ticket->authority, ticket->value) &&
+            !records.needs_token(certificate_->authority, ticket->value))
+            removed.push_back(std::move(ticket->value));
+    for (const wire::AdmissionTicket& ticket : removed)
+        if (const auto record = self.repeat_removal(ticket, wall()))
+            (void)exchange_.spread(record->envelope, kernel_.now());
 }
 
 // Saves the invitations. On failure, restores the entry for `key` to `before`.

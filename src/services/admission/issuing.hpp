@@ -117,6 +117,7 @@ private:
     void note_successor(const base::EndpointId& node);
     void on_record(const wire::SignedRecord& record);
     void prolong(const wire::SignedRecord& record);
+    void repeat_removals();
     void load_certificate();
     void look_after_certificate();
     static std::string grants_text(const wire::Rights& rights);

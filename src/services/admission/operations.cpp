@@ -89,15 +89,35 @@ std::string first_names(const Issuing& issuing, const std::vector<base::Endpoint
     return nodes.size() > kNamed ? names + ", ..." : names;
 }
 
+// The members that are away, and whose tickets an issuer renews only while it trusts this authority.
+std::vector<base::EndpointId> awaited_under(const base::EndpointId& authority, const Call& call) {
+    const Issuing& issuing = call.use<Issuing>();
+    const Admission& admission = call.use<Admission>();
+    std::vector<base::EndpointId> awaited;
+    if (issuing.certificate() == nullptr) return awaited;
+    for (const auto& [id, member] : issuing.roster().members()) {
+        const auto ticket = wire::read_ticket(member.ticket);
+        if (ticket && ticket->authority == authority && ticket->value.issuance && !member.is_ephemeral &&
+            !admission.is_member(id) && !admission.names().is_removed(member))
+            awaited.push_back(id);
+    }
+    return awaited;
+}
+
 CallResult distrust(const Call& call) {
     const auto authority = call.parsed("authority", base::EndpointId::parse);
     if (!authority) return tl::unexpected(authority.error());
     Admission& admission = call.use<Admission>();
     if (!call.flag("force") && admission.authority() != *authority) {
         if (const auto members = admission.members_by(*authority); !members.empty())
-            return base::fail("authority: " + std::to_string(members.size()) +
-                              " members still use its tickets and would be expelled: " +
-                              first_names(call.use<Issuing>(), members) + "; give them new tickets first, or force it");
+            return base::fail(
+                "authority: " + std::to_string(members.size()) +
+                " members still use its tickets and would be expelled: " + first_names(call.use<Issuing>(), members) +
+                "; give those that are yours new tickets first, and force it for others");
+        if (const auto away = awaited_under(*authority, call); !away.empty())
+            return base::fail("authority: some members were last seen with its tickets, and would need new tokens: " +
+                              first_names(call.use<Issuing>(), away) +
+                              "; wait until they are back and renewed, or force it");
         for (const auto& [mesh, kept] : admission.state().gatekeeper().records().peerings())
             if (kept.record.authority == *authority && admission.peering(mesh) != nullptr)
                 return base::fail("authority: the peering with " + mesh +
@@ -107,8 +127,13 @@ CallResult distrust(const Call& call) {
     return admission_after(call, admission.distrust(*authority, call.now()));
 }
 
+// A backup may trust an authority that has been distrusted since, and members do not tell of that.
 CallResult finish_restore(const Call& call) {
     const bool was_catching_up = call.use<Admission>().is_catching_up();
+    if (was_catching_up && call.use<Admission>().view().second_authority && !call.flag("both_authorities"))
+        return base::fail(
+            "this node trusts two authorities. If the members have distrusted one, do so here too: 'grapevine mesh "
+            "distrust OLD --force'. If they still trust both, add both_authorities=true");
     call.use<RecordExchange>().finish_restore(call.now());
     return boost::json::object{{"was_catching_up", was_catching_up}};
 }
@@ -143,7 +168,7 @@ std::vector<Operation> admission_operations() {
          {"finish_restore",
           "let a restored node serve again, once it knows who was removed",
           changes_locally,
-          {},
+          {P::flag("both_authorities", "the mesh is changing its authority, and the members still trust both")},
           "was_catching_up",
           finish_restore},
          {"trust",
@@ -156,7 +181,7 @@ std::vector<Operation> admission_operations() {
           "stop accepting the tickets of an authority",
           changes_locally,
           {P::text("authority", "its public id").required(),
-           P::flag("force", "even if members are expelled, or peerings end")},
+           P::flag("force", "even if members are expelled or need new tokens, or peerings end")},
           "closed, authority, second_authority, ticket, control, is_issuer, present_issuers[]",
           distrust}});
     return all;

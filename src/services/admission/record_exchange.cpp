@@ -1,6 +1,7 @@
 #include "services/admission/record_exchange.hpp"
 
 #include <algorithm>
+#include <iterator>
 
 #include "base/wire/checksummed.hpp"
 #include "base/wire/postcard.hpp"
@@ -102,23 +103,31 @@ void RecordExchange::check_health(telemetry::HealthBoard& board, base::TimePoint
 base::Status RecordExchange::save() {
     wire::Writer out;
     out.u8(kStoredRecordsVersion);
-    out.varint(records().size());
-    for (const admission::KeptRecord* kept : records().all()) {
-        out.varint(kept->learned.unix_ms);
-        out.bytes(kept->record.envelope);
-    }
+    out.varint(records().size() + former().size());
+    for (const admission::Records* table : {&records(), &former()})
+        for (const admission::KeptRecord* kept : table->all()) {
+            out.varint(kept->learned.unix_ms);
+            out.bytes(kept->record.envelope);
+        }
     return stored_.save(wire::with_checksum(out.take()), kernel_.now());
 }
 
-base::Status RecordExchange::publish(base::ByteView envelope, base::TimePoint now) {
+base::Result<bool> RecordExchange::spread(base::ByteView envelope, base::TimePoint now) {
     const node::Kernel::Input input(kernel_, now);
-    const auto taken = admission_.take_record(envelope);
-    if (!taken) return tl::unexpected(taken.error());
-    if (!*taken) return {};
+    auto taken = admission_.take_record(envelope);
+    if (!taken || !*taken) return taken;
     overlay_.broadcast_on(overlay_.mesh_swarm(), {envelope.begin(), envelope.end()});
     if (config_.is_leaf)
         for (const base::EndpointId& parent : kernel_.mesh_neighbors())
             offer_to_member(parent, false, node::SessionChoice::existing);
+    return true;
+}
+
+base::Status RecordExchange::publish(base::ByteView envelope, base::TimePoint now) {
+    const node::Kernel::Input input(kernel_, now);
+    const auto is_new = spread(envelope, now);
+    if (!is_new) return tl::unexpected(is_new.error());
+    if (!*is_new) return {};
     const base::Status saved = save();
     return saved ? saved
                  : base::fail(saved.error().code, "the record was broadcast, but not saved: " + saved.error().message);
@@ -171,7 +180,7 @@ void RecordExchange::offer(const base::EndpointId& peer, Offer offer, node::Sess
 }
 
 void RecordExchange::on_peer_up(const node::Peer& peer, base::TimePoint, node::Work&) {
-    if (peer.standing == node::PeerRole::member && records().size() > 0)
+    if (peer.standing == node::PeerRole::member && records().size() + former().size() > 0)
         offer_to_member(peer.id, false, node::SessionChoice::existing);
 }
 
@@ -250,11 +259,13 @@ void RecordExchange::on_offer(const node::Peer& from, node::ExchangeId exchange,
     if (from.standing != node::PeerRole::member && !is_of_peer)
         return work_.tell(node::EndExchange{exchange, node::EndCause::refused});
     if (offer.wants_offer && is_of_peer && visitor->type == node::kGatewayType) offer_soon(offer.mesh);
-    if (offer.fingerprint == fingerprint(offer.mesh)) return work_.tell(node::EndExchange{exchange});
-    if (offer.wants_offer && from.standing == node::PeerRole::member)
+    const bool differs = offer.fingerprint != fingerprint(offer.mesh);
+    if (differs && offer.wants_offer && from.standing == node::PeerRole::member)
         offer_to_member(from.id, false, node::SessionChoice::existing);
-    if (offer.fingerprint == 0) return work_.tell(node::EndExchange{exchange});  // It has no records.
     wire::KnownRecords known;
+    known.wants_former = offer.mesh.empty() && admission_.view().second_authority;
+    const bool has_none = offer.fingerprint == 0;
+    if ((!differs || has_none) && !known.wants_former) return work_.tell(node::EndExchange{exchange});
     for (const admission::KeptRecord* kept : records_of(offer.mesh))
         if (known.ids.size() < wire::kKnownRecordsMax) known.ids.push_back(kept->id);
     fetches_[exchange] = false;
@@ -270,7 +281,10 @@ void RecordExchange::on_known(node::ExchangeId exchange, const Offer& offer, wir
         work_.tell(node::SendFrame{exchange, wire::admission_frame(std::exchange(page, {})), last});
         bytes = 0;
     };
-    for (const admission::KeptRecord* kept : records_of(offer.own_mesh)) {
+    std::vector<const admission::KeptRecord*> offered;
+    if (known.wants_former && offer.own_mesh.empty()) offered = former().all();
+    std::ranges::copy(records_of(offer.own_mesh), std::back_inserter(offered));
+    for (const admission::KeptRecord* kept : offered) {
         if (std::ranges::binary_search(known.ids, kept->id)) continue;
         page.envelopes.push_back(kept->record.envelope);
         bytes += kept->record.envelope.size() + wire::kVarint16Max;

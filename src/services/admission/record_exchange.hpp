@@ -18,6 +18,8 @@
 //     exchanges events. The members that come may all be removed ones, or may have missed a removal, and neither would
 //     say so. So no count of them ends the wait, but only the operator (finish_restore()).
 //  6. So does a node whose saved records are damaged.
+//  7. A node that trusts two authorities also asks for former records, whatever the fingerprints say. It may be the
+//     last one that trusts the old authority, and may have missed removals by it.
 
 #include <map>
 #include <string>
@@ -43,6 +45,8 @@ public:
 
     // Accepts a locally signed record, saves it and broadcasts it. An already known record is not an error.
     base::Status publish(base::ByteView envelope, base::TimePoint now);
+    // Like publish(), but the record is saved a moment later, together with others. Returns whether it is new.
+    base::Result<bool> spread(base::ByteView envelope, base::TimePoint now);
     // Stops catching up. Does nothing if this node is not.
     void finish_restore(base::TimePoint now);
 
@@ -83,6 +87,7 @@ private:
     void on_gossip(const broadcast::Deliver& message) override { (void)admission_.take_record(message.content); }
 
     [[nodiscard]] const admission::Records& records() const { return admission_.state().gatekeeper().records(); }
+    [[nodiscard]] const admission::Records& former() const { return admission_.state().gatekeeper().former_records(); }
     [[nodiscard]] std::vector<const admission::KeptRecord*> records_of(std::string_view mesh) const;
     [[nodiscard]] std::uint64_t fingerprint(std::string_view mesh) const;
     void offer(const base::EndpointId& peer, Offer offer, node::SessionChoice session);

@@ -82,6 +82,7 @@ base::Result<Gatekeeper::Own> Gatekeeper::check_own(const Policy& policy, base::
     const auto ticket =
         read && read->value.issuance ? examine_but_expiry(rules, self, memo()) : examine(rules, self, wall, memo());
     if (!ticket) return base::invalid("own ticket: " + ticket.error().message);
+    if (former_.voiding(ticket->authority, ticket->value) != nullptr) return base::invalid("own ticket: is revoked");
     return Own{ticket->value.expires_unix_s, ends_from(ticket->value)};
 }
 
@@ -155,9 +156,11 @@ base::Status Gatekeeper::set_policy(Policy policy, base::TimePoint now, base::Wa
     const bool still_count = closed() && trusts(policy, *policy_.authority) &&
                              (!policy_.second_authority || trusts(policy, *policy_.second_authority));
     const bool other_rules = !still_count && (closed() || policy.authority);
+    const bool other_trust =
+        policy.authority != policy_.authority || policy.second_authority != policy_.second_authority;
     policy_ = std::move(policy);
     own_ = *own;
-    if (other_rules && closed()) records_.keep_if([this](const wire::SignedRecord& record) { return counts(record); });
+    if (other_trust && closed()) sort_records(wall);
     if (other_rules) judge_again(wall, out);
     schedule(now, wall);
     return {};
@@ -186,6 +189,7 @@ void Gatekeeper::on_deadline(base::TimePoint now, base::WallTime wall, Effects& 
         out.emplace_back(GrantExpired{holder});
     check_own_expiry(wall, out);
     records_.expire(wall);
+    former_.expire(wall);
     schedule(now, wall);
 }
 

@@ -18,8 +18,8 @@
 //     effect within that time. A clock that is set back only makes grants last longer.
 //  7. A policy is replaced atomically. One with an unusable own ticket is refused, unless the node has that ticket
 //     already: an expelled node must still be able to trust a new authority. When an authority is no longer trusted,
-//     its records are dropped, and each grant is checked again. An open mesh keeps the records, in case it is
-//     closed again.
+//     each grant is checked again, and its peerings are dropped. Its other records become *former* ones, which count
+//     again if it is trusted again. An open mesh keeps the records, in case it is closed again.
 //  8. While a mesh changes its authority, the tickets of both are accepted. Each authority can revoke only its own
 //     tickets, so a leaked key cannot expel the peers that the other admits.
 //  9. An own ticket that peers would refuse is an error that names the rule. OwnTicketEnds warns before the own ticket
@@ -74,6 +74,9 @@ public:
     // Verifies and stores a record from any source. `learned` is when this node first received it. Returns false if it
     // is known, outdated or expired. Fails if it is invalid or its authority is not trusted.
     base::Result<bool> take_record(base::ByteView envelope, base::WallTime learned, base::WallTime wall, Effects& out);
+    // Keeps a removal or revocation by an authority of this mesh that is no longer trusted. Ignores any other record.
+    // The signature is not checked, so this must be a record that take_record() has once accepted.
+    void keep_former(base::ByteView envelope, base::WallTime learned, base::WallTime wall);
     // Returns the node's newest ticket among those that the records of `mesh` carry, if it is valid apart from its
     // expiry. A peered mesh can sign a ticket for any id, so its records say nothing about a member of this one.
     [[nodiscard]] std::optional<wire::SignedTicket> successor_of(const base::EndpointId& node, std::string_view mesh);
@@ -97,6 +100,7 @@ public:
     // Whether this authority's tickets are accepted.
     [[nodiscard]] bool trusts(const base::EndpointId& authority) const { return trusts(policy_, authority); }
     [[nodiscard]] const Records& records() const { return records_; }
+    [[nodiscard]] const Records& former_records() const { return former_; }
     // Returns the peering with `mesh`, or null.
     [[nodiscard]] const wire::Peering* peering(std::string_view mesh) const { return records_.peering(mesh); }
     [[nodiscard]] bool has_lost_own() const { return own_.lost; }
@@ -127,6 +131,7 @@ private:
     [[nodiscard]] Decision examine_peered(const wire::Peering& peering, const Applicant& applicant,
                                           base::WallTime wall);
     [[nodiscard]] bool counts(const wire::SignedRecord& record) const;
+    void sort_records(base::WallTime wall);
     void expel_voided(const std::optional<base::EndpointId>& node, Effects& out);
     [[nodiscard]] bool move_to_successor(const Holder& holder, HolderEntry& entry, const wire::AdmissionTicket& ticket);
     void review_own(Effects& out);
@@ -146,6 +151,7 @@ private:
     base::VerificationMemo memo_;
     Holders holders_;
     Records records_;
+    Records former_;  // At most kPeeredBytesMax, because a leaked authority can sign any number.
     std::optional<base::TimePoint> check_at_;
     Counters counters_;
 };

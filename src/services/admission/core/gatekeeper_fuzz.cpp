@@ -271,7 +271,6 @@ private:
         if (model_.authority) {
             const std::uint64_t expires = model_.own.fields.expires_unix_s;
             if (!keeps) model_.own_ends = expires - (expires - kStartS) / 3;
-            std::erase_if(model_.removals, [&](const Removed& one) { return !model_.trusts(one.authority); });
         }
         if (!other) return;
         for (auto it = model_.held.begin(); it != model_.held.end();) {
@@ -325,7 +324,8 @@ private:
             expires = expires || held.expires;
         }
         GRAPEVINE_ASSERT(!expires || gate_->next_deadline(), "whatever expires has a deadline");
-        GRAPEVINE_ASSERT(gate_->records().size() == model_.removals.size(), "both keep as many records");
+        GRAPEVINE_ASSERT(gate_->records().size() + gate_->former_records().size() == model_.removals.size(),
+                         "both keep as many records");
     }
 
     const std::uint8_t* data_;

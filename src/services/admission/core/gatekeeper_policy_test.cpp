@@ -233,6 +233,20 @@ TEST(Gatekeeper, AnotherAuthorityWithdrawsWhatTheFirstOneGave) {
     EXPECT_TRUE(admits(gate, 3, bytes_of(ticket(3), other_authority())));
 }
 
+TEST(Gatekeeper, TheRemovalsOfAnAuthorityCountAgainWhenItIsTrustedAgain) {
+    Gatekeeper gate = keeper();
+    hear(gate, removal_of(3));
+    Effects out;
+    Policy policy = closed_policy(other_authority());
+    ASSERT_TRUE(gate.set_policy(policy, at(1s), wall(1s), out));
+    EXPECT_FALSE(gate.take_record(removal_of(2), wall(1s), wall(1s), out));
+    policy.second_authority = authority().id();
+    ASSERT_TRUE(gate.set_policy(policy, at(2s), wall(2s), out));
+    EXPECT_FALSE(admits(gate, 3, bytes_of(ticket(3))));
+    EXPECT_TRUE(admits(gate, 2, bytes_of(ticket(2)))) << "its removal came while the authority was not trusted";
+    EXPECT_EQ(gate.former_records().size(), 0U);
+}
+
 TEST(Gatekeeper, OpeningAMeshKeepsEverybodyAndForgetsNoRevocation) {
     Gatekeeper gate = keeper();
     EXPECT_TRUE(admits(gate, 2, bytes_of(ticket(2))));

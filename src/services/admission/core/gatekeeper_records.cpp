@@ -35,6 +35,24 @@ base::Result<bool> Gatekeeper::take_record(base::ByteView envelope, base::WallTi
     return true;
 }
 
+void Gatekeeper::keep_former(base::ByteView envelope, base::WallTime learned, base::WallTime wall) {
+    if (former_.bytes_of(policy_.mesh) + envelope.size() > kPeeredBytesMax) return;
+    auto record = wire::read_record(envelope);
+    if (record && record->value.mesh == policy_.mesh && !trusts(record->authority) &&
+        !std::holds_alternative<wire::Peering>(record->value.content))
+        (void)former_.add(std::move(*record), learned, wall);
+}
+
+// Moves records between the two tables, after the authorities have changed.
+void Gatekeeper::sort_records(base::WallTime wall) {
+    for (const KeptRecord* kept : former_.all())
+        if (counts(kept->record)) (void)records_.add(kept->record, kept->learned, wall);
+    former_.keep_if([this](const wire::SignedRecord& record) { return !counts(record); });
+    for (const KeptRecord* kept : records_.all())
+        if (!counts(kept->record)) keep_former(kept->record.envelope, kept->learned, wall);
+    records_.keep_if([this](const wire::SignedRecord& record) { return counts(record); });
+}
+
 // Ends the grants whose tickets a record voids. Checks only `node` and its programs if given, otherwise all.
 void Gatekeeper::expel_voided(const std::optional<base::EndpointId>& node, Effects& out) {
     auto holders = holders_.remove_if([&](const Holder& holder, HolderEntry& entry) {

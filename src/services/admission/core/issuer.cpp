@@ -170,6 +170,14 @@ base::Result<wire::SignedRecord> Issuer::remove(const base::EndpointId& node, co
     return sign({limits().mesh, expires, {}, wire::Removal{node, until}}, wall);
 }
 
+base::Result<wire::SignedRecord> Issuer::repeat_removal(const wire::AdmissionTicket& ticket,
+                                                        base::WallTime wall) const {
+    auto record = remove(ticket.node, &ticket, wall);
+    if (!record) return record;
+    std::get<wire::Removal>(record->value.content).admitted_until_unix_ms = ticket.admitted_unix_ms();
+    return sign({limits().mesh, record->value.expires_unix_s, {}, record->value.content}, wall);
+}
+
 base::Status Issuer::check_clock(const wire::AdmissionTicket& ticket, base::WallTime wall) const {
     const std::uint64_t issued = issued_unix_s(ticket), now = wall.unix_ms / 1000;
     if (now + limits().ticket_life_s >= issued) return {};

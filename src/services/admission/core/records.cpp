@@ -175,10 +175,13 @@ const wire::Peering* Records::peering(std::string_view mesh) const {
     return peering.authority ? &peering : nullptr;
 }
 
-bool Records::is_full(std::string_view mesh) const {
+std::size_t Records::bytes_of(std::string_view mesh) const {
     const auto bytes = bytes_of_mesh_.find(mesh);
-    return peerings_.contains(mesh) && bytes != bytes_of_mesh_.end() &&
-           bytes->second + wire::kMeshRecordMax > kPeeredBytesMax;
+    return bytes != bytes_of_mesh_.end() ? bytes->second : 0;
+}
+
+bool Records::is_full(std::string_view mesh) const {
+    return peerings_.contains(mesh) && bytes_of(mesh) + wire::kMeshRecordMax > kPeeredBytesMax;
 }
 
 std::vector<const KeptRecord*> Records::all() const {

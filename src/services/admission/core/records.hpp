@@ -68,6 +68,8 @@ public:
     [[nodiscard]] const wire::Peering* peering(std::string_view mesh) const;
     // Keyed by mesh. Includes peerings that have ended.
     [[nodiscard]] const std::map<std::string, KeptRecord, std::less<>>& peerings() const { return peerings_; }
+    // Returns the total size of the envelopes of this mesh's records.
+    [[nodiscard]] std::size_t bytes_of(std::string_view mesh) const;
     // Whether this is a peered mesh that has reached kPeeredBytesMax.
     [[nodiscard]] bool is_full(std::string_view mesh) const;
     // Returns all records in an order in which another node can apply them: revocations, peerings, removals. Those of

@@ -38,6 +38,7 @@ void write_message(Writer& out, const KnownRecords& known) {
     out.varint(known.ids.size());
     for (const std::uint64_t id : known.ids)
         write_eight(out, id);
+    if (known.wants_former) TrailingFields(out).present();
 }
 void write_message(Writer& out, const RecordPage& page) {
     out.varint(page.envelopes.size());
@@ -69,6 +70,7 @@ KnownRecords read_known_records(Reader& in) {
     KnownRecords known{std::vector<std::uint64_t>(in.count("ids", kKnownRecordsMax))};
     for (std::uint64_t& id : known.ids)
         id = read_eight(in, "id");
+    known.wants_former = in.has_trailing("wants former");
     return known;
 }
 

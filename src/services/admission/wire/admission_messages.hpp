@@ -65,6 +65,7 @@ struct OfferRecords {
 };
 struct KnownRecords {
     std::vector<std::uint64_t> ids;  // At most kKnownRecordsMax, of eight bytes each, big-endian.
+    bool wants_former = false;       // It also wants the records of authorities that the receiver no longer trusts.
     friend bool operator==(const KnownRecords&, const KnownRecords&) = default;
 };
 struct RecordPage {
