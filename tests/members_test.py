@@ -301,6 +301,21 @@ def a_restored_hub_does_not_undo_a_change_of_authority(home):
         assert "catching_up" not in spare.issues()
 
 
+def an_issuer_that_may_have_missed_removals_changes_its_authority_only_by_force(home):
+    with Hosts(home) as hosts:
+        hub = hosts.init("home", "--authority-file", home / "former")
+        second = hosts.join(hub, "hub", grants=("--hub", "--authority", home / "former"))
+        cli.wait_until(lambda: hub.members()[second.id]["is_issuer"], 20, "the hub knows the second issuer")
+        second.program.end()
+        cli.wait_until(lambda: hub.members()[second.id]["state"] != "present", 20, "the second is away")
+        hub.say("mesh", "delegate", "--authority", home / "former")
+        hub.say("mesh", "create", "home", "--out", hub.home)
+        new = hub.home / "home.authority"
+        hub.say("mesh", "trust", new)
+        assert f"the issuer {second.name} is away" in hub.run("mesh", "delegate", "--authority", new)[2]
+        hub.say("mesh", "delegate", "--authority", new, "--force")
+
+
 def settings_that_have_dropped_an_authority_do_so_for_good(home):
     with Hosts(home) as hosts:
         host, ids = hosts.new(), {}
@@ -366,6 +381,7 @@ if __name__ == "__main__":
                        a_revocation_gives_no_removal_more_power_than_it_had, the_same_token_admits_a_node_again_whose_ticket_has_lapsed,
                        a_token_of_the_new_authority_admits_a_node_of_the_former, a_restored_hub_does_not_undo_a_change_of_authority,
                        settings_that_have_dropped_an_authority_do_so_for_good,
+                       an_issuer_that_may_have_missed_removals_changes_its_authority_only_by_force,
                        a_configured_ticket_keeps_the_mesh_closed_under_its_authority, a_token_whose_use_cannot_be_saved_twice_is_not_used_up,
                        a_leaf_and_another_member_than_its_parent_stay_connected_across_renewals, a_leaf_of_a_stolen_hub_is_spared_by_its_id,
                        a_leaf_finds_the_new_issuer_although_it_knew_only_its_former_ticket, a_dead_hub_is_not_seen_again_when_its_session_ends]))

@@ -1,5 +1,7 @@
 // `grapevine mesh delegate`: the authority makes a member an issuer.
 
+#include <boost/json/serialize.hpp>
+
 #include "api/toolkit/json.hpp"
 #include "cli/command.hpp"
 #include "cli/members/member_text.hpp"
@@ -53,7 +55,8 @@ int run_delegate(const cli::Parsed& parsed) {
                                  ? sign_delegation(parsed, *id, text_in(admission->value, "ticket"))
                                  : wire::parse_certificate_text(parsed.positionals[0]);
     if (!certificate) return cli::fail_with(certificate.error());
-    const auto told = node->ask(R"({"op":"delegate","certificate":")" + wire::certificate_text(*certificate) + "\"}");
+    const auto told = node->ask(boost::json::serialize(boost::json::object{
+        {"op", "delegate"}, {"certificate", wire::certificate_text(*certificate)}, {"force", parsed.has("--force")}}));
     return show_reply(parsed, told, [&](const boost::json::object& answer) {
         return text_in(answer, "node") + " is an issuer until " +
                admission::utc_text(certificate->value.expires_unix_s) + '\n';
@@ -72,6 +75,7 @@ Command mesh_delegate_command() {
         {"--subscribe", cli::Arity::many, "PATTERN", "likewise"},
         {"--keep", cli::Arity::many, "PATTERN", "likewise"},
         {"--no-topics", cli::Arity::none, "", "it may grant no topics"},
+        {"--force", cli::Arity::none, "", "change the authority even if another issuer is away"},
         kJsonFlag};
     return {.name = "mesh delegate",
             .arguments = {"[CERTIFICATE]", 0, 1},

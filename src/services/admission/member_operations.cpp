@@ -344,10 +344,18 @@ CallResult MemberHandler::amend() {
     return done({}, std::move(answer));
 }
 
+// Under a new authority, an issuer renews the former one's tickets. One that is cut off would also renew a thief's.
 CallResult MemberHandler::delegate() {
     const auto certificate = wire::parse_certificate_text(call_.text("certificate"));
-    return done(certificate ? issuing_.set_certificate(*certificate, call_.now())
-                            : tl::unexpected(certificate.error()));
+    if (!certificate) return tl::unexpected(certificate.error());
+    const bool changes_authority = certificate->authority == gatekeeper_.policy().second_authority;
+    for (const auto& [id, member] : issuing_.roster().members())
+        if (changes_authority && !call_.flag("force") && member.is_issuer && !is_present(id) && !is_removed(member))
+            return base::fail("the issuer " + issuing_.name_of(id) +
+                              " is away, so this node may have missed removals. If that one is only off, force it. If "
+                              "it has finished the change of authority, take this host off the network, force this "
+                              "and 'mesh distrust', and then connect it again");
+    return done(issuing_.set_certificate(*certificate, call_.now()));
 }
 
 CallResult MemberHandler::record() {
@@ -440,7 +448,8 @@ std::vector<Operation> member_operations() {
         {"delegate",
          "make this node an issuer",
          changes,
-         {P::text("certificate", "the certificate that grapevine mesh delegate signs").required()},
+         {P::text("certificate", "the certificate that grapevine mesh delegate signs").required(),
+          P::flag("force", "change the authority even if another issuer is away")},
          "node, mesh, has_neighbor",
          at_desk<&MemberHandler::delegate>},
         {"record",

@@ -132,6 +132,8 @@ TEST(AdmissionMessage, GoldenAndTruncated) {
     EXPECT_EQ(encode_admission_message(OfferRecords{"home", 300, true}), testing::hex("03 04686f6d65 ac02 01"));
     EXPECT_EQ(*decode_admission_message(testing::hex("03 04686f6d65 ac02 01")),
               AdmissionMessage(OfferRecords{"home", 300, true}));
+    EXPECT_EQ(encode_admission_message(KnownRecords{{}, true}), testing::hex("04 00 01"));
+    EXPECT_EQ(*decode_admission_message(testing::hex("04 00 01")), AdmissionMessage(KnownRecords{{}, true}));
     EXPECT_EQ(encode_admission_message(TicketAnswer{Verdict::used_up}), testing::hex("01 05 00 00 00"));
     for (const AdmissionMessage& message : testing::sample_admission_messages()) {
         const base::Bytes bytes = encode_admission_message(message);
