@@ -81,11 +81,12 @@ async def test_a_cancelled_message_is_not_sent_later():
             first.set()
             await go_on.wait()
         server.serve(slow, concurrency=1, backlog=1)
+        server.serve(echo, "/echo")
         sent = [asyncio.create_task(client.send(server.name, b"%d" % n, timeout=60, ordered=True)) for n in range(4)]
         await first.wait()
         sent[2].cancel()
         await asyncio.wait([sent[2]])
-        client.members()  # The node has taken the cancellation by now.
+        await client.request(f"{server.name}/echo", b"")  # A copy that was on its way has been refused by now.
         go_on.set()
         await asyncio.gather(sent[0], sent[1], sent[3])
         assert seen == [b"0", b"1", b"3"]
