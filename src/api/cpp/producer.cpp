@@ -102,7 +102,7 @@ public:
         if (!options_.outcomes_file.empty()) {
             if (auto opened = outcomes_.open(options_.outcomes_file); !opened) return opened;
         }
-        if (options_.duration > std::chrono::milliseconds(0)) later(options_.duration, &Impl::stop);
+        if (options_.duration > std::chrono::milliseconds(0)) later(options_.duration, &Impl::end_duration);
         if (options_.report_every > std::chrono::milliseconds(0)) later(options_.report_every, &Impl::report);
         later(nanoseconds(0), &Impl::pump);
         return {};
@@ -121,6 +121,14 @@ private:
         node_.loop().after(delay, [weak = std::weak_ptr<Impl*>(self_), work] {
             if (const auto self = weak.lock()) ((*self)->*work)();
         });
+    }
+
+    // Timers count from the start of the loop's turn, so this may run early, and before the last message is submitted.
+    void end_duration() {
+        const nanoseconds left = began_ + options_.duration - Clock::now();
+        if (left > nanoseconds(0)) return later(left, &Impl::end_duration);
+        if (pacing_) pump();
+        stop();
     }
 
     [[nodiscard]] std::uint64_t planned() const {
