@@ -86,10 +86,10 @@ void AdmissionHealth::on_issuer_news(const AdmissionNews& news) {
                        ", and its tickets end then; fetch the authority's file, and type 'grapevine mesh delegate'");
     if (board_.find(kExpelled) != nullptr) return;  // It sees no member at all.
     set(kNoIssuer, "",
-        "no issuer of mesh " + mesh_ +
-            " is in reach, and without one nobody can join and no ticket is renewed; members stay admitted until their "
+        "this node sees no issuer of mesh " + mesh_ +
+            ", and without one nobody can join and no ticket is renewed; members stay admitted until their "
             "tickets expire, the first at " +
-            news.text + ". Start an issuer, or make another (grapevine mesh delegate)");
+            news.text + ". If none is running, start one, or make another (grapevine mesh delegate)");
 }
 
 // Whether to wait for a detailed reason. A connection close carries only a generic denial, but a node that presents a
