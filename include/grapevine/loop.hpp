@@ -46,7 +46,7 @@ public:
     void stop();
     /// Runs `work` on the loop's thread, in order. Safe from any thread.
     void post(std::function<void()> work);
-    /// Runs `work` once after `delay` on the loop's thread.
+    /// Runs `work` once after `delay` on the loop's thread. In a callback, `delay` counts from when the loop woke up.
     void after(std::chrono::nanoseconds delay, std::function<void()> work);
     /// Calls `handler` on the loop's thread for SIGINT and SIGTERM, instead of terminating. If a callback blocks the
     /// loop for 5 s after the signal, the process reports that on stderr and terminates anyway.

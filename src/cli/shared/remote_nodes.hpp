@@ -19,7 +19,7 @@
 
 namespace grapevine::apps {
 
-inline constexpr cli::Flag kAllFlag{"--all", cli::Arity::none, "", "ask every member of the mesh"};
+inline constexpr cli::Flag kAllFlag{"--all", cli::Arity::none, "", "ask every member except the leaves"};
 
 struct ChosenNode {
     std::string name, id, host;
