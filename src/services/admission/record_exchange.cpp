@@ -91,6 +91,11 @@ void RecordExchange::check_health(telemetry::HealthBoard& board, base::TimePoint
                             "here, and none of its nodes may visit. Once it has fewer, because a stolen issuer is "
                             "revoked or old removals have expired, end the peering and make it again",
                         now);
+    if (admission_.state().gatekeeper().has_dropped_former())
+        board.raise(kAdmissionFile, "former authority",
+                    "an authority that this node no longer trusts had more removals than the 8 MiB that it keeps. "
+                    "Never trust that authority again, because removed nodes could return. A restart ends this warning",
+                    now);
     if (!admission_.is_catching_up()) return void(board.clear(kCatchingUp));
     board.raise(kCatchingUp, "",
                 "this node was restored or has lost files, and may not know who was removed or has lost rights, "

@@ -101,6 +101,8 @@ public:
     [[nodiscard]] bool trusts(const base::EndpointId& authority) const { return trusts(policy_, authority); }
     [[nodiscard]] const Records& records() const { return records_; }
     [[nodiscard]] const Records& former_records() const { return former_; }
+    // Whether some of them have been dropped since the start, because they are more than kPeeredBytesMax.
+    [[nodiscard]] bool has_dropped_former() const { return has_dropped_former_; }
     // Returns the peering with `mesh`, or null.
     [[nodiscard]] const wire::Peering* peering(std::string_view mesh) const { return records_.peering(mesh); }
     [[nodiscard]] bool has_lost_own() const { return own_.lost; }
@@ -152,6 +154,7 @@ private:
     Holders holders_;
     Records records_;
     Records former_;  // At most kPeeredBytesMax, because a leaked authority can sign any number.
+    bool has_dropped_former_ = false;
     std::optional<base::TimePoint> check_at_;
     Counters counters_;
 };

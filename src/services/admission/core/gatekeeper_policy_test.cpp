@@ -247,6 +247,24 @@ TEST(Gatekeeper, TheRemovalsOfAnAuthorityCountAgainWhenItIsTrustedAgain) {
     EXPECT_EQ(gate.former_records().size(), 0U);
 }
 
+TEST(Gatekeeper, SaysWhenAFormerAuthorityHasMoreRecordsThanItKeeps) {
+    Gatekeeper gate = keeper(closed_policy(other_authority()));
+    wire::IssuerRevocation page{id(2), 0, {}, {}, {}};
+    page.last.bytes.fill(0xff);
+    for (std::uint8_t node = 1; node <= wire::kKeptNodesMax; ++node)
+        page.kept.push_back({id(node)});
+    std::ranges::sort(page.kept);
+    for (std::size_t bytes = 0; bytes <= kPeeredBytesMax; ++page.expiry_max_unix_s) {
+        ASSERT_FALSE(gate.has_dropped_former());
+        const auto record = wire::sign_record(authority(), {"mesh1", wire::kExpiryMax, {}, page});
+        ASSERT_TRUE(record) << record.error().message;
+        gate.keep_former(record->envelope, wall(0s), wall(0s));
+        bytes += record->envelope.size();
+    }
+    EXPECT_TRUE(gate.has_dropped_former());
+    EXPECT_LE(gate.former_records().bytes_of("mesh1"), kPeeredBytesMax);
+}
+
 TEST(Gatekeeper, OpeningAMeshKeepsEverybodyAndForgetsNoRevocation) {
     Gatekeeper gate = keeper();
     EXPECT_TRUE(admits(gate, 2, bytes_of(ticket(2))));

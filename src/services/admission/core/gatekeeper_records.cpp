@@ -36,11 +36,13 @@ base::Result<bool> Gatekeeper::take_record(base::ByteView envelope, base::WallTi
 }
 
 void Gatekeeper::keep_former(base::ByteView envelope, base::WallTime learned, base::WallTime wall) {
-    if (former_.bytes_of(policy_.mesh) + envelope.size() > kPeeredBytesMax) return;
     auto record = wire::read_record(envelope);
-    if (record && record->value.mesh == policy_.mesh && !trusts(record->authority) &&
-        !std::holds_alternative<wire::Peering>(record->value.content))
-        (void)former_.add(std::move(*record), learned, wall);
+    if (!record || record->value.mesh != policy_.mesh || trusts(record->authority) ||
+        std::holds_alternative<wire::Peering>(record->value.content))
+        return;
+    if (former_.bytes_of(policy_.mesh) + envelope.size() > kPeeredBytesMax) return void(has_dropped_former_ = true);
+    const auto added = former_.add(std::move(*record), learned, wall);
+    if (!added && added.error().code == base::ErrorCode::exhausted) has_dropped_former_ = true;
 }
 
 // Moves records between the two tables, after the authorities have changed.
