@@ -316,6 +316,59 @@ def an_issuer_that_may_have_missed_removals_changes_its_authority_only_by_force(
         hub.say("mesh", "delegate", "--authority", new, "--force")
 
 
+def the_nodes_of_a_removed_issuer_do_not_return_through_one_that_is_late_for_a_change_of_authority(home):
+    with Hosts(home) as hosts:
+        former = home / "former"
+        hub = hosts.new().start("init", "home", "--bind", forward.free_address(), "--authority-file", former, "--ticket-life", "20s")
+        late, stolen = (hosts.join(hub, "hub", grants=("--hub", "--authority", former)) for _ in range(2))
+        desk = hosts.join(stolen, "desk")
+        meet(hub, late, stolen, desk)
+        theft = int(time.time()) + 1
+        cli.wait_until(lambda: time.time() > theft, 3, "a later second")
+        thief = hosts.join(stolen, "thief")
+        meet(hub, late, thief)
+        for host in (late, stolen, thief):
+            host.program.end()
+        hub.say("remove", stolen.name, "--authority", former, "--since", time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(theft)))
+        hub.say("mesh", "create", "home", "--out", hub.home)
+        new = hub.home / "home.authority"
+        for host in (hub, desk):
+            host.say("mesh", "trust", new)
+        hub.say("mesh", "delegate", "--authority", new, "--force")
+        assert f"'grapevine remove {stolen.name} --authority FILE'" in hub.run("mesh", "distrust", former)[2]
+        hub.say("remove", stolen.name, "--authority", new)
+        cli.wait_until(lambda: desk.ask("call", "admission")["authority"] == hub.ask("call", "admission")["authority"], 30, "the desk has moved over")
+        hub.say("mesh", "distrust", former, "--force")
+        for host in (hub, desk):
+            host.program.end()
+
+        late.start("node").say("mesh", "trust", new)
+        late.say("mesh", "delegate", "--authority", new, "--force")
+        thief.start("node").say("mesh", "trust", new)
+        cli.wait_until(lambda: thief.ask("call", "admission")["authority"] == late.ask("call", "admission")["authority"], 30, "the thief has moved over")
+        for host in (hub, desk):
+            host.start("node")
+        cli.wait_until(lambda: hub.known() == late.known() == {hub.id, late.id, desk.id}, 60, "only the honest ones are left")
+        assert late.members()[thief.id]["state"] == "removed"
+
+
+def the_removal_of_an_issuer_under_one_of_two_authorities_names_the_other(home):
+    with Hosts(home) as hosts:
+        hub = hosts.init("home", "--authority-file", home / "former")
+        stolen = hosts.join(hub, "hub", grants=("--hub", "--authority", home / "former"))
+        hub.say("mesh", "create", "home", "--out", hub.home)
+        new = hub.home / "home.authority"
+        for host in (hub, stolen):
+            host.say("mesh", "trust", new)
+        cli.wait_until(lambda: hub.members()[stolen.id]["is_issuer"], 20, "the hub knows the second issuer")
+        hub.say("mesh", "delegate", "--authority", new)
+        code, _, err = hub.run("remove", stolen.name, "--authority", new, "--since", "now")
+        assert code == 5 and "is not yet removed under authority" in err, (code, err)
+        hub.say("remove", stolen.name, "--authority", home / "former")
+        assert hub.members()[stolen.id]["state"] == "removed"
+        hub.say("mesh", "distrust", home / "former")
+
+
 def settings_that_have_dropped_an_authority_do_so_for_good(home):
     with Hosts(home) as hosts:
         host, ids = hosts.new(), {}
@@ -381,6 +434,8 @@ if __name__ == "__main__":
                        a_revocation_gives_no_removal_more_power_than_it_had, the_same_token_admits_a_node_again_whose_ticket_has_lapsed,
                        a_token_of_the_new_authority_admits_a_node_of_the_former, a_restored_hub_does_not_undo_a_change_of_authority,
                        settings_that_have_dropped_an_authority_do_so_for_good,
+                       the_nodes_of_a_removed_issuer_do_not_return_through_one_that_is_late_for_a_change_of_authority,
+                       the_removal_of_an_issuer_under_one_of_two_authorities_names_the_other,
                        an_issuer_that_may_have_missed_removals_changes_its_authority_only_by_force,
                        a_configured_ticket_keeps_the_mesh_closed_under_its_authority, a_token_whose_use_cannot_be_saved_twice_is_not_used_up,
                        a_leaf_and_another_member_than_its_parent_stay_connected_across_renewals, a_leaf_of_a_stolen_hub_is_spared_by_its_id,

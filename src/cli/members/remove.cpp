@@ -22,6 +22,7 @@ namespace {
 struct KnownMember {
     std::string name;
     wire::AdmissionTicket ticket;
+    base::EndpointId authority{};
     std::uint64_t first_seen_unix_s = 0;
     bool is_removed = false;
     std::uint64_t last_seen_unix_s = 0;
@@ -41,8 +42,9 @@ std::vector<KnownMember> members_in(const boost::json::object& answer) {
     std::vector<KnownMember> members;
     for (const boost::json::object* row : objects_in(answer, "members"))
         if (auto ticket = wire::parse_admission_text(text_in(*row, "ticket")))
-            members.push_back({text_in(*row, "name"), std::move(ticket->value), number_in(*row, "first_seen_unix_s"),
-                               text_in(*row, "state") == "removed", number_in(*row, "last_seen_unix_s")});
+            members.push_back({text_in(*row, "name"), std::move(ticket->value), ticket->authority,
+                               number_in(*row, "first_seen_unix_s"), text_in(*row, "state") == "removed",
+                               number_in(*row, "last_seen_unix_s")});
     return members;
 }
 
@@ -185,7 +187,7 @@ base::Result<RemovalPlan> plan_revocation(const cli::Parsed& parsed, Respondent&
     RemovalPlan plan{{}, {issuer.name}};
     for (const KnownMember& member : members) {
         const base::EndpointId& id = member.ticket.node;
-        if (id == issuer.ticket.node || sorted.standing.voiding(authority.key.id(), member.ticket) != nullptr) continue;
+        if (id == issuer.ticket.node || sorted.standing.voiding(member.authority, member.ticket) != nullptr) continue;
         if (member.first_seen_unix_s < *since || spared.contains(id)) {
             kept.push_back(member.ticket);
             if (member.is_removed)
@@ -219,16 +221,51 @@ base::Result<RemovalPlan> plan_revocation(const cli::Parsed& parsed, Respondent&
     return plan;
 }
 
+// Signs the other authority's revocation of this issuer again, so that the same nodes stay. The plan is empty if there
+// is no such revocation.
+base::Result<RemovalPlan> plan_repetition(Respondent& node, const host::Authority& authority,
+                                          const KnownMember& issuer) {
+    const auto known = ask_all_pages(node, {{"op", "members"}, {"signed", true}});
+    if (!known) return tl::unexpected(known.error());
+    RemovalPlan plan{{}, {issuer.name}};
+    admission::Records repeated;
+    for (const boost::json::object* row : objects_in(known->value, "records")) {
+        const auto record = wire::parse_record_text(text_in(*row, "record"));
+        if (!record || record->value.mesh != authority.mesh || record->authority == authority.key.id()) continue;
+        const auto* revocation = std::get_if<wire::IssuerRevocation>(&record->value.content);
+        if (revocation == nullptr || revocation->issuer != issuer.ticket.node) continue;
+        auto again = wire::sign_record(authority.key, record->value);
+        if (!again) return tl::unexpected(again.error());
+        (void)repeated.add(*again, {}, wall_now());
+        plan.records.push_back(std::move(*again));
+    }
+    if (plan.records.empty()) return plan;
+    if (const auto fit = check_witness(known->value, issuer); !fit) return tl::unexpected(fit.error());
+    for (const KnownMember& member : members_in(known->value))
+        if (!member.is_removed && member.name != issuer.name && repeated.needs_token(authority.key.id(), member.ticket))
+            plan.names.push_back(member.name);
+    return plan;
+}
+
+base::Result<RemovalPlan> plan_for(const cli::Parsed& parsed, Respondent& node, const host::Authority& authority,
+                                   const KnownMember& member) {
+    if (parsed.has("--since")) return plan_revocation(parsed, node, authority, member);
+    if (!member.ticket.is_issuers_own()) return plan_removal(authority, member);
+    if (!parsed.has("--keep"))
+        if (auto plan = plan_repetition(node, authority, member); !plan || !plan->records.empty()) return plan;
+    return plan_revocation(parsed, node, authority, member);
+}
+
 int remove_by_authority(const cli::Parsed& parsed) {
     const auto authority = authority_of(parsed);
     if (!authority) return cli::fail_with(authority.error());
     auto node = connect_any(parsed);
     const auto member = node ? member_named(*node, parsed.positionals[0]) : tl::unexpected(node.error());
     if (!member) return fail_query(member.error());
-    const bool is_issuer = member->ticket.is_issuers_own() || parsed.has("--since");
-    const auto plan =
-        is_issuer ? plan_revocation(parsed, *node, *authority, *member) : plan_removal(*authority, *member);
+    const auto plan = plan_for(parsed, *node, *authority, *member);
     if (!plan) return fail_query(plan.error());
+    for (const std::string& note : plan->notes)
+        cli::complain(note);
     const bool is_dry = parsed.has("--dry-run");
     for (const wire::SignedRecord& record : is_dry ? std::vector<wire::SignedRecord>() : plan->records) {
         const auto told = node->ask(boost::json::serialize(boost::json::object{
@@ -236,8 +273,6 @@ int remove_by_authority(const cli::Parsed& parsed) {
         if (!told) return fail_query(told.error());
         if (record == plan->records.back()) warn_if_alone(told->value);
     }
-    for (const std::string& note : plan->notes)
-        cli::complain(note);
     if (member->ticket.mesh.empty())
         cli::complain(
             "this node has never seen that id, so check it. If it is an issuer's, the members that 'grapevine members' "
@@ -299,7 +334,8 @@ Command remove_command() {
             "the node within "
             "seconds, and the others when they are back. It needs a new token to return. An issuer can only be removed "
             "with --authority on another issuer's host, "
-            "which also removes the nodes that it admitted and that were first seen after --since.",
+            "which also removes the nodes that it admitted and that were first seen after --since. Without --since, it "
+            "repeats a removal that the mesh's other authority has signed.",
         .codes = kIssuerCodes,
         .flags = joined_flags({{"--authority", cli::Arity::one, "FILE", "sign with the mesh's authority"},
                                {"--since", cli::Arity::one, "TIME",

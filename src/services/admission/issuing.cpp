@@ -244,6 +244,16 @@ base::Status Issuing::check_removed(const base::EndpointId& node) const {
     return {};
 }
 
+base::Status Issuing::check_revoked(const base::EndpointId& issuer) const {
+    const admission::Policy& policy = gatekeeper().policy();
+    for (const auto& authority : {policy.authority, policy.second_authority})
+        if (authority && !gatekeeper().records().is_revoked(*authority, issuer))
+            return base::fail(base::ErrorCode::denied,
+                              name_of(issuer) + ": is not yet removed under authority " + authority->short_hex() +
+                                  "; remove it again, with --authority and that authority's file");
+    return {};
+}
+
 base::Status Issuing::peer(wire::Peering peering, base::TimePoint now) {
     const node::Kernel::Input input(kernel_, now);
     const auto self = issuer();

@@ -47,6 +47,8 @@ public:
     base::Status amend(const base::EndpointId& node, const admission::Amendment& amendment, base::TimePoint now);
     // Fails if the mesh has two authorities, and one of them has not removed the node.
     [[nodiscard]] base::Status check_removed(const base::EndpointId& node) const;
+    // Fails if an authority that is trusted here has not revoked the issuer.
+    [[nodiscard]] base::Status check_revoked(const base::EndpointId& issuer) const;
     // Signs and publishes a peering with another mesh. Overwrites its `changed_unix_ms`.
     base::Status peer(wire::Peering peering, base::TimePoint now);
 

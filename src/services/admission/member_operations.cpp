@@ -368,8 +368,10 @@ CallResult MemberHandler::record() {
                                                        " is an issuer, and this record would leave its certificate "
                                                        "valid; use 'grapevine remove --authority FILE --since TIME'");
     const base::Status told = call_.use<RecordExchange>().publish(record->envelope, call_.now());
-    const bool is_final = told && removal != nullptr && !removal->is_replacement && !call_.flag("more");
-    return done(is_final ? issuing_.check_removed(removal->node) : told);
+    if (!told || call_.flag("more") || record->value.mesh != gatekeeper_.policy().mesh) return done(told);
+    if (const auto* revocation = std::get_if<wire::IssuerRevocation>(&record->value.content))
+        return done(issuing_.check_revoked(revocation->issuer));
+    return done(removal != nullptr && !removal->is_replacement ? issuing_.check_removed(removal->node) : told);
 }
 
 CallResult MemberHandler::peer() {

@@ -104,11 +104,31 @@ std::vector<base::EndpointId> awaited_under(const base::EndpointId& authority, c
     return awaited;
 }
 
+// An issuer that has missed a revocation can have renewed a thief's ticket under the other authority. Only the operator
+// can repeat it, because a revocation is permanent, and one by a leaked authority may be the thief's.
+base::Status check_revocations_repeated(const base::EndpointId& authority, const Call& call) {
+    const Issuing& issuing = call.use<Issuing>();
+    const admission::Records& records = call.use<Admission>().state().gatekeeper().records();
+    if (issuing.certificate() == nullptr) return {};
+    for (const auto& [id, member] : issuing.roster().members())
+        if (member.is_issuer && records.is_revoked(authority, id) && call.use<Admission>().names().is_removed(member) &&
+            !issuing.check_revoked(id))
+            return base::fail("authority: the issuer " + issuing.name_of(id) +
+                              " was removed only under it, so a node that it has admitted could return. Type "
+                              "'grapevine remove " +
+                              issuing.name_of(id) +
+                              " --authority FILE' with the new authority's file first. If a thief of the former "
+                              "authority has removed it, force this instead");
+    return {};
+}
+
 CallResult distrust(const Call& call) {
     const auto authority = call.parsed("authority", base::EndpointId::parse);
     if (!authority) return tl::unexpected(authority.error());
     Admission& admission = call.use<Admission>();
     if (!call.flag("force") && admission.authority() != *authority) {
+        if (const auto repeated = check_revocations_repeated(*authority, call); !repeated)
+            return tl::unexpected(repeated.error());
         if (const auto members = admission.members_by(*authority); !members.empty())
             return base::fail(
                 "authority: " + std::to_string(members.size()) +
@@ -181,7 +201,7 @@ std::vector<Operation> admission_operations() {
           "stop accepting the tickets of an authority",
           changes_locally,
           {P::text("authority", "its public id").required(),
-           P::flag("force", "even if members are expelled or need new tokens, or peerings end")},
+           P::flag("force", "even if members are expelled or need new tokens, or peerings or revocations end")},
           "closed, authority, second_authority, ticket, control, is_issuer, present_issuers[]",
           distrust}});
     return all;
