@@ -369,6 +369,37 @@ def the_removal_of_an_issuer_under_one_of_two_authorities_names_the_other(home):
         hub.say("mesh", "distrust", home / "former")
 
 
+def a_thiefs_removal_that_a_new_authority_has_repeated_ends_with_the_stolen_issuer(home):
+    with Hosts(home) as hosts:
+        former = home / "former"
+        stolen = hosts.init("home", "--authority-file", former, "--ticket-life", "20s")
+        desk, db, gone, away = (hosts.join(stolen, kind) for kind in ("desk", "db", "gone", "away"))
+        meet(desk, db, gone, away)
+        desk.say("mesh", "delegate", "--authority", former)
+        away.program.end()
+        stolen.say("remove", gone.name)
+        cli.wait_until(lambda: desk.members()[gone.id]["state"] == "removed", 20, "the honest removal is known")
+        theft = int(time.time()) + 1
+        cli.wait_until(lambda: time.time() > theft, 3, "a later second")
+        stolen.say("remove", db.name)
+        cli.wait_until(lambda: desk.members()[db.id]["state"] == "removed", 20, "the thief's removal is known")
+        stolen.program.end()
+        desk.say("mesh", "create", "home", "--out", desk.home)
+        new = desk.home / "home.authority"
+        for host in (desk, db):
+            host.say("mesh", "trust", new)
+        desk.say("mesh", "delegate", "--authority", new, "--force")
+        assert desk.members()[db.id]["has_other_authority"]
+        since = "--since", time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(theft))
+        assert db.name in desk.run("remove", "home.hub", "--authority", former, *since)[2], "it comes back"
+        desk.say("remove", "home.hub", "--authority", new)
+        cli.wait_until(lambda: not desk.members()[db.id]["has_other_authority"], 90, "the db has moved over")
+        assert desk.members()[db.id]["state"] != "removed"
+        desk.say("mesh", "distrust", former, "--force")
+        assert [node for node, row in desk.members().items() if row["is_distrusted"]] == [away.id]
+        assert "comes back" not in desk.run("remove", stolen.name, "--authority", new, *since, "--dry-run")[2]
+
+
 def settings_that_have_dropped_an_authority_do_so_for_good(home):
     with Hosts(home) as hosts:
         host, ids = hosts.new(), {}
@@ -436,6 +467,7 @@ if __name__ == "__main__":
                        settings_that_have_dropped_an_authority_do_so_for_good,
                        the_nodes_of_a_removed_issuer_do_not_return_through_one_that_is_late_for_a_change_of_authority,
                        the_removal_of_an_issuer_under_one_of_two_authorities_names_the_other,
+                       a_thiefs_removal_that_a_new_authority_has_repeated_ends_with_the_stolen_issuer,
                        an_issuer_that_may_have_missed_removals_changes_its_authority_only_by_force,
                        a_configured_ticket_keeps_the_mesh_closed_under_its_authority, a_token_whose_use_cannot_be_saved_twice_is_not_used_up,
                        a_leaf_and_another_member_than_its_parent_stay_connected_across_renewals, a_leaf_of_a_stolen_hub_is_spared_by_its_id,

@@ -24,12 +24,11 @@ std::string roster_text(const boost::json::object& answer) {
     std::vector<std::vector<Cell>> rows;
     for (const boost::json::object* row : objects_in(answer, "members")) {
         const std::string state = text_in(*row, "state");
+        const Tint tint = state == "present" ? Tint::good : state == "removed" ? Tint::bad : Tint::dim;
         rows.push_back({{text_in(*row, "name")},
                         {text_or_dash(*row, "host")},
-                        {state, state == "present"   ? Tint::good
-                                : state == "removed" ? Tint::bad
-                                                     : Tint::dim},
-                        {role_cell(*row)},
+                        {flag_in(*row, "is_distrusted") ? "distrusted" : state, tint},
+                        {role_cell(*row) + (flag_in(*row, "has_other_authority") ? "; other authority" : "")},
                         {when_cell(*row, "first_seen_unix_s")},
                         {state == "present" ? "now" : when_cell(*row, "last_seen_unix_s")},
                         {state == "removed" ? "-" : when_cell(*row, "expires_unix_s")},

@@ -99,6 +99,7 @@ struct SortedRecords {
     std::vector<wire::MeshRecord> trusted;  // Signed by the issuer before its key was stolen.
     admission::Records standing;            // `trusted`, plus all records independent of the issuer.
     std::vector<std::string> void_peerings;
+    std::set<std::pair<base::EndpointId, base::EndpointId>> void_removals;  // The authority and the node.
 };
 
 // Whether the record removes a member that its signer had no right to remove. Re-signing such a record with the
@@ -125,6 +126,8 @@ SortedRecords sort_records(const boost::json::object& known, const std::vector<K
             (void)sorted.standing.add(*record, {}, wall_now());
         } else if (const auto* peering = std::get_if<wire::Peering>(&record->value.content)) {
             sorted.void_peerings.push_back(peering->mesh);
+        } else if (const auto* removal = std::get_if<wire::Removal>(&record->value.content)) {
+            sorted.void_removals.emplace(record->authority, removal->node);
         }
     }
     return sorted;
@@ -190,7 +193,7 @@ base::Result<RemovalPlan> plan_revocation(const cli::Parsed& parsed, Respondent&
         if (id == issuer.ticket.node || sorted.standing.voiding(member.authority, member.ticket) != nullptr) continue;
         if (member.first_seen_unix_s < *since || spared.contains(id)) {
             kept.push_back(member.ticket);
-            if (member.is_removed)
+            if (member.is_removed && sorted.void_removals.contains({member.authority, id}))
                 plan.notes.push_back(
                     member.both_names() +
                     " comes back, because this issuer has removed it after --since; if that was you, remove it again");

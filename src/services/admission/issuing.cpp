@@ -1,5 +1,5 @@
 // Issuing: the certificate, the roster, and the operator's requests. issuing_answers.cpp handles requests from peers,
-// and issuing_amendments.cpp the changes to members.
+// issuing_amendments.cpp the changes to members, and issuing_removals.cpp their removal.
 
 #include "services/admission/issuing.hpp"
 
@@ -128,21 +128,6 @@ base::Status Issuing::set_certificate(const wire::SignedCertificate& certificate
     return taken;
 }
 
-// Issuers renew the former authority's tickets under the new one, and one of them may have missed a removal.
-void Issuing::repeat_removals() {
-    const admission::Issuer self(key_, *certificate_);
-    const admission::Records& records = gatekeeper().records();
-    std::vector<wire::AdmissionTicket> removed;
-    for (const auto& [id, member] : roster_.members())
-        if (auto ticket = wire::read_ticket(member.ticket);
-            ticket && records.needs_token(ticket->authority, ticket->value) &&
-            !records.needs_token(certificate_->authority, ticket->value))
-            removed.push_back(std::move(ticket->value));
-    for (const wire::AdmissionTicket& ticket : removed)
-        if (const auto record = self.repeat_removal(ticket, wall()))
-            (void)exchange_.spread(record->envelope, kernel_.now());
-}
-
 // Saves the invitations. On failure, restores the entry for `key` to `before`.
 base::Status Issuing::change_invitations(const base::EndpointId& key,
                                          const std::optional<admission::InvitationState>& before) {
@@ -211,49 +196,6 @@ base::Result<wire::SignedTicket> Issuing::derive_ticket(const base::EndpointId& 
     return wire::derive_ticket(key_, admission_.own_ticket(), gatekeeper().policy().type, program);
 }
 
-base::Status Issuing::remove(const base::EndpointId& node, base::TimePoint now) {
-    const node::Kernel::Input input(kernel_, now);
-    const auto self = issuer();
-    if (!self) return tl::unexpected(self.error());
-    const admission::RosterEntry* member = roster_.find(node);
-    const auto ticket = wire::read_ticket(member != nullptr ? member->ticket : base::ByteView());
-    const auto record = self->remove(node, ticket ? &ticket->value : nullptr, wall());
-    if (!record) return base::fail(record.error().code, name_of(node) + ": " + record.error().message);
-    const base::Status told = exchange_.publish(record->envelope, now);
-    withdraw_tokens_of_former_managers();
-    return told ? check_removed(node) : told;
-}
-
-base::Status Issuing::check_removed(const base::EndpointId& node) const {
-    const admission::Policy& policy = gatekeeper().policy();
-    if (!policy.second_authority) return {};
-    const admission::RosterEntry* member = roster_.find(node);
-    const auto newest = wire::read_ticket(member != nullptr ? member->ticket : base::ByteView());
-    for (const base::EndpointId& authority : {*policy.authority, *policy.second_authority}) {
-        const auto removes = [&](const admission::KeptRecord* kept) {
-            const auto& removal = std::get<wire::Removal>(kept->record.value.content);
-            return kept->record.authority == authority && !removal.is_replacement &&
-                   (!newest || newest->value.admitted_unix_ms() <= removal.admitted_until_unix_ms);
-        };
-        if (std::ranges::none_of(gatekeeper().records().removals_of(node), removes))
-            return base::fail(base::ErrorCode::denied,
-                              name_of(node) + ": is still admitted by any ticket from authority " +
-                                  authority.short_hex() +
-                                  "; remove it again, with --authority and that authority's file");
-    }
-    return {};
-}
-
-base::Status Issuing::check_revoked(const base::EndpointId& issuer) const {
-    const admission::Policy& policy = gatekeeper().policy();
-    for (const auto& authority : {policy.authority, policy.second_authority})
-        if (authority && !gatekeeper().records().is_revoked(*authority, issuer))
-            return base::fail(base::ErrorCode::denied,
-                              name_of(issuer) + ": is not yet removed under authority " + authority->short_hex() +
-                                  "; remove it again, with --authority and that authority's file");
-    return {};
-}
-
 base::Status Issuing::peer(wire::Peering peering, base::TimePoint now) {
     const node::Kernel::Input input(kernel_, now);
     const auto self = issuer();
@@ -286,6 +228,10 @@ void Issuing::on_record(const wire::SignedRecord& record) {
                                               ", with " + grants_text(peering.visitors));
                                 }},
                record.value.content);
+    // A revocation takes the repetitions of its issuer's removals with it, also of those that the authority has kept.
+    if (std::holds_alternative<wire::IssuerRevocation>(record.value.content) && certificate_ &&
+        record.authority == certificate_->authority && gatekeeper().policy().second_authority)
+        repeat_removals();
 }
 
 void Issuing::prolong(const wire::SignedRecord& record) {

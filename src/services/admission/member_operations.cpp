@@ -91,7 +91,7 @@ CallResult MemberHandler::done(const base::Status& status, json::object answer) 
 }
 
 // Accepts an id, an id prefix, a name, a host name, or "mesh.type" if only one member has that type. A full id, alone
-// or in a name, need not be in the roster.
+// or in a name, need not be in the roster. A type means a removed member only if it has no other.
 base::Result<base::EndpointId> MemberHandler::find(const std::string& name) const {
     if (const auto id = base::EndpointId::parse(name)) return id;
     const auto full = admission_.names().full_name(name);
@@ -102,9 +102,11 @@ base::Result<base::EndpointId> MemberHandler::find(const std::string& name) cons
     std::vector<base::EndpointId> fits;
     for (const auto& [id, member] : issuing_.roster().members()) {
         const bool by_name = parts && parts->mesh == gatekeeper_.policy().mesh && parts->type == member.type &&
-                             (parts->digits.empty() ? !is_removed(member) : id.hex().starts_with(parts->digits));
+                             id.hex().starts_with(parts->digits);
         if (by_name || (name.size() >= kIdDigitsMin && id.hex().starts_with(name))) fits.push_back(id);
     }
+    const auto was_removed = [&](const base::EndpointId& id) { return is_removed(*issuing_.roster().find(id)); };
+    if (parts && parts->digits.empty() && !std::ranges::all_of(fits, was_removed)) std::erase_if(fits, was_removed);
     if (fits.size() == 1) return fits.front();
     const std::string subject = "'" + base::printable(name) + "': ";
     if (fits.empty())
@@ -118,7 +120,8 @@ base::Result<base::EndpointId> MemberHandler::find(const std::string& name) cons
 json::object MemberHandler::member_row(const base::EndpointId& id, const admission::RosterEntry& member) const {
     const auto in_use =
         wire::read_ticket(is_present(id) && !member.is_issuer ? admission_.ticket_of(id) : base::ByteView());
-    const wire::AdmissionTicket ticket = (in_use ? in_use : wire::read_ticket(member.ticket))->value;
+    const wire::SignedTicket newest = *(in_use ? in_use : wire::read_ticket(member.ticket));
+    const wire::AdmissionTicket& ticket = newest.value;
     const bool is_unknown = (id != gatekeeper_.self() && !view_.why_shut_out().empty()) ||
                             (!is_present(id) && call_.use<Lookups>().locator().may_miss(member.type));
     json::object row{{"name", issuing_.name_of(id)},
@@ -138,6 +141,9 @@ json::object MemberHandler::member_row(const base::EndpointId& id, const admissi
                      {"expires_unix_s", ticket.expires_unix_s},
                      {"lapses_unix_s", member.lapses_unix_s},
                      {"signed_by", ticket.issuance ? issuing_.name_of(*ticket.issuer()) : "authority"}};
+    row["has_other_authority"] = newest.authority != gatekeeper_.policy().authority;
+    row["is_distrusted"] =
+        !gatekeeper_.trusts(newest.authority) && !gatekeeper_.former_records().needs_token(newest.authority, ticket);
     wire::Writer token;
     if (ticket.issuance && ticket.issuance->invitation != 0) wire::write_eight(token, ticket.issuance->invitation);
     row["token_id"] = base::hex_encode(token.take());

@@ -137,7 +137,8 @@ CallResult distrust(const Call& call) {
         if (const auto away = awaited_under(*authority, call); !away.empty())
             return base::fail("authority: some members were last seen with its tickets, and would need new tokens: " +
                               first_names(call.use<Issuing>(), away) +
-                              "; wait until they are back and renewed, or force it");
+                              "; wait until they are back and renewed, or force it. An issuer needs no token, but must "
+                              "then change its authority without a network");
         for (const auto& [mesh, kept] : admission.state().gatekeeper().records().peerings())
             if (kept.record.authority == *authority && admission.peering(mesh) != nullptr)
                 return base::fail("authority: the peering with " + mesh +

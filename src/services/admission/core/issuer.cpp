@@ -170,12 +170,15 @@ base::Result<wire::SignedRecord> Issuer::remove(const base::EndpointId& node, co
     return sign({limits().mesh, expires, {}, wire::Removal{node, until}}, wall);
 }
 
-base::Result<wire::SignedRecord> Issuer::repeat_removal(const wire::AdmissionTicket& ticket,
+base::Result<wire::SignedRecord> Issuer::repeat_removal(const wire::SignedRecord& original,
+                                                        const wire::AdmissionTicket& ticket,
                                                         base::WallTime wall) const {
     auto record = remove(ticket.node, &ticket, wall);
     if (!record) return record;
     std::get<wire::Removal>(record->value.content).admitted_until_unix_ms = ticket.admitted_unix_ms();
-    return sign({limits().mesh, record->value.expires_unix_s, {}, record->value.content}, wall);
+    if (original.value.certificate)
+        record->value.sponsors = wire::renewed(original.value.sponsors, wire::signer_of(original), key_.id());
+    return sign(std::move(record->value), wall);
 }
 
 base::Status Issuer::check_clock(const wire::AdmissionTicket& ticket, base::WallTime wall) const {

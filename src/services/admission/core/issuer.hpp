@@ -74,8 +74,10 @@ public:
     [[nodiscard]] base::Result<wire::SignedRecord> remove(const base::EndpointId& node,
                                                           const wire::AdmissionTicket* ticket,
                                                           base::WallTime wall) const;
-    // Like remove(), but spares any admission of the node that is later than that of `ticket`.
-    [[nodiscard]] base::Result<wire::SignedRecord> repeat_removal(const wire::AdmissionTicket& ticket,
+    // Like remove(), but spares any admission of the node that is later than that of `ticket`. If an issuer has
+    // signed `original`, its revocation voids the result too.
+    [[nodiscard]] base::Result<wire::SignedRecord> repeat_removal(const wire::SignedRecord& original,
+                                                                  const wire::AdmissionTicket& ticket,
                                                                   base::WallTime wall) const;
     [[nodiscard]] base::Result<wire::SignedRecord> peer(wire::Peering peering, base::WallTime wall) const;
     // Signs the record again with a later expiry, or returns nothing if it lasts long enough. Call it for each new
