@@ -239,7 +239,10 @@ void Admission::carry_out(admission::Effects& effects) {
 
 void Admission::take_successor() {
     if (!state_.gatekeeper().is_own_void()) return;
-    if (const auto successor = state_.gatekeeper().successor_of(directory_.self(), config_.mesh))
+    const auto successor = state_.gatekeeper().successor_of(directory_.self(), config_.mesh);
+    const auto own = wire::read_ticket(own_ticket());
+    // The own ticket may be a renewal of the successor, under another authority.
+    if (successor && wire::kept_as(successor->value) != wire::kept_as(own->value))
         (void)take_ticket(*successor, kernel_.now());
 }
 

@@ -10,7 +10,8 @@
 //  2. The use of an invitation is saved before the ticket is sent. If saving fails, no ticket is issued.
 //  3. A node that cannot renew a ticket itself refers the ticket's holder, and nobody else, to the issuers it knows.
 //  4. A member that shows no ticket, because its file is damaged, gets the one from the roster. So does one whose
-//     ticket was revoked with its issuer, if the revocation spares the later ticket that it has missed.
+//     ticket was revoked with its issuer, if the revocation spares it with another ticket. That answer carries the
+//     revocation, which proves to the member that it must give up its own.
 //  5. For a token that makes an issuer, the authority's key is held in memory until the token is used, is withdrawn or
 //     expires. It is never saved, so a restart makes that token useless.
 

@@ -24,9 +24,12 @@ std::optional<wire::TicketAnswer> Issuing::on_refused_hello(const base::Endpoint
         const admission::RosterEntry* known = roster_.find(peer);
         const bool is_spared = std::holds_alternative<wire::IssuerRevocation>(voiding()->value.content) &&
                                known != nullptr && gatekeeper().examine_renewable(peer, known->ticket);
-        if (is_spared) return wire::TicketAnswer{Verdict::granted, {}, known->ticket};
+        if (is_spared) return wire::TicketAnswer{Verdict::granted, {}, known->ticket, {}, {}, voiding()->envelope};
         merge_amendments(*ticket);
-        return wire::TicketAnswer{Verdict::removed, {}, voiding()->envelope};
+        const wire::TicketAnswer answer{Verdict::removed, {}, voiding()->envelope};
+        const bool is_kept =
+            !wire::is_replacement(*voiding()) && !gatekeeper().records().needs_token(ticket->authority, ticket->value);
+        return is_kept ? with_issuers(answer) : answer;  // An issuer knows the ticket that it is kept with.
     }
     if (ticket->value.principal) return std::nullopt;  // Only its host's node gives a program a ticket.
     if (member != nullptr && ticket->value.issuance) return wire::TicketAnswer{Verdict::granted, {}, member->ticket};
@@ -105,9 +108,11 @@ std::optional<wire::TicketAnswer> Issuing::renew(const base::EndpointId& peer, b
         return with_issuers({Verdict::failed, "it was admitted under another authority than this issuer's"});
     wire::TicketAnswer answer = self->renew(ticket->value, wall());
     if (answer.verdict != Verdict::granted) return with_issuers(std::move(answer));
+    const auto renewed = wire::read_ticket(answer.evidence);
+    if (gatekeeper().records().needs_token(renewed->authority, renewed->value))
+        return wire::TicketAnswer{Verdict::failed, "it is removed under this issuer's authority"};
     ++renewed_;
     // Record the ticket now, so that a removal outlasts it even if the node never presents it.
-    const auto renewed = wire::read_ticket(answer.evidence);
     if (!renewed->value.issuance->is_ephemeral && !renewed->value.types.empty())
         note(*renewed, renewed->value.types.front(), {});
     return answer;

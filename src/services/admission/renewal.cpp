@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "net/paths/relay_addrs.hpp"
 #include "services/admission/core/calendar.hpp"
 
 namespace grapevine::services {
@@ -30,6 +31,13 @@ bool renews(const wire::AdmissionTicket& next, const wire::AdmissionTicket& own,
 bool amends(const wire::AdmissionTicket& next, const wire::AdmissionTicket& own) {
     return !own.is_issuers_own() && next.admitted_unix_ms() == own.admitted_unix_ms() &&
            next.issuance->flags() == own.issuance->flags() && wire::is_behind(own, next) && !wire::is_behind(next, own);
+}
+
+// Whether a revocation voids `own`, and keeps the node as `next` has it. That undoes what a thief has changed.
+bool restores(const wire::AdmissionTicket& next, const wire::SignedTicket& own, const admission::Records& records) {
+    const wire::SignedRecord* record = records.voiding(own.authority, own.value);
+    const auto* revocation = record != nullptr ? std::get_if<wire::IssuerRevocation>(&record->value.content) : nullptr;
+    return revocation != nullptr && std::ranges::binary_search(revocation->kept, wire::kept_as(next));
 }
 
 }  // namespace
@@ -123,7 +131,7 @@ void Renewal::look() {
     const base::Duration pause = rng_.between(backoff_ / 2, backoff_);
     look_after(is_due ? pause : std::min(pause, until_due));
     if (is_due) ask();
-    if (is_out && !admission_.is_removed(admission_.state().gatekeeper().self())) knock();
+    if (is_out) knock();
 }
 
 void Renewal::ask() {
@@ -152,8 +160,10 @@ void Renewal::take(wire::TicketAnswer answer) {
         const auto ticket = wire::read_ticket(answer.evidence);
         if (!ticket || !ticket->value.issuance || ticket->value.mesh != admission_.state().gatekeeper().policy().mesh)
             return;
+        if (!answer.revocation.empty()) (void)admission_.take_record(answer.revocation);
         const auto own = wire::read_ticket(plan_ ? plan_->ticket : base::ByteView());
-        if (own && !renews(ticket->value, own->value, issuing_.certificate()) && !amends(ticket->value, own->value))
+        if (own && !renews(ticket->value, own->value, issuing_.certificate()) && !amends(ticket->value, own->value) &&
+            !restores(ticket->value, *own, admission_.state().gatekeeper().records()))
             return;
         base::Status taken = admission_.take_ticket(*ticket, kernel_.now());
         if (const auto certificate = wire::read_certificate(answer.certificate);
@@ -172,7 +182,7 @@ void Renewal::take(wire::TicketAnswer answer) {
     refusal_ = std::move(answer);
 }
 
-void Renewal::on_refused(const base::EndpointId&, const wire::Refused& refusal) {
+void Renewal::on_refused(const base::EndpointId& peer, const wire::Refused& refusal) {
     if (!admission_.authority()) return;
     auto detail = wire::decode_admission_message(refusal.detail);
     auto* answer = detail ? std::get_if<wire::TicketAnswer>(&*detail) : nullptr;
@@ -181,7 +191,14 @@ void Renewal::on_refused(const base::EndpointId&, const wire::Refused& refusal) 
             (void)admission_.take_record(answer->evidence);
         return;
     }
-    if (answer != nullptr) return take(std::move(*answer));
+    if (answer != nullptr) {
+        const base::Bytes before = plan_ ? plan_->ticket : base::Bytes();
+        take(std::move(*answer));
+        if (before.empty() || before == admission_.own_ticket()) return;
+        hints_ = {{peer, {}}};  // It accepts the new ticket, and this node may not know it as an issuer yet.
+        knocks_ = 0;
+        return;
+    }
     // A closed gossip link carries no reason. If it was the last, only a hello can fetch a ticket that was missed.
     const bool is_knocking = backoff_ != base::Duration();
     if (plan_ && !is_knocking && look_at_ > kernel_.now() + kAfterRefusal) look_after(kAfterRefusal);
@@ -208,7 +225,14 @@ void Renewal::on_peer_up(const node::Peer& peer, base::TimePoint, node::Work&) {
     if (peer.standing == node::PeerRole::host ||
         (peer.standing == node::PeerRole::member && (is_leaf_ || peer.is_leaf)))
         ++without_digest_[{peer.id, peer.standing}];
-    if (peer.standing == node::PeerRole::member) hints_.clear();  // The member has accepted our ticket.
+    if (peer.standing != node::PeerRole::member) return;
+    hints_.clear();  // The member has accepted our ticket.
+    // A member that has dialled this node may yet refuse it, and gives tickets and hints only to those who dial it.
+    if (!plan_ || kernel_.digest_of(peer.id) != nullptr || peer.is_leaf || paths::is_relayed(peer.remote)) return;
+    if (std::ranges::count(issuing_.issuers(), peer.id, &wire::EndpointAddr::id) > 0) return;
+    const auto ticket = wire::read_ticket(admission_.ticket_of(peer.id));
+    if (ticket && (kernel_.mesh_neighbors().empty() || ticket->value.is_issuers_own()))
+        overlay_.remember({peer.id, {peer.remote}});
 }
 
 void Renewal::on_peer_down(const base::EndpointId& peer, node::PeerRole standing) {

@@ -8,10 +8,11 @@
 //  2. A node asks a random issuer in the directory, with a backoff from 1 s to a hundredth of the lifetime, at most 10
 //     minutes. An issuer's own ticket needs no renewal.
 //  3. A node that has no neighbours, or whose ticket has expired, dials the issuers that it knows or was referred to,
-//     one at a time, at least every 30 s. A node that was removed tries only its seeds.
+//     one at a time, at least every 30 s. So does a removed node, because a thief may have removed it.
 //  4. Any new ticket, also a program's, is sent to members in a digest. It is shown on the open sessions to other
 //     meshes, and on those between a leaf and others than its parent, which get no digests. No connection is closed.
 //  5. The node reports it when its directory has had no issuer for kIssuerMissedAfter.
+//  6. The node takes only a ticket that renews or amends its own, or the one with which a revocation keeps it.
 
 #include <map>
 #include <optional>

@@ -23,6 +23,12 @@ std::uint64_t ends_from(const wire::AdmissionTicket& ticket) {
     return ticket.expires_unix_s - std::min((ticket.expires_unix_s - begun) / 3, kTicketEndsMaxS);
 }
 
+// Whether the ticket is void by a removal that would end with the revocation of its issuer.
+bool may_be_restored(const wire::SignedTicket& ticket, const Records& records) {
+    const wire::SignedRecord* record = records.voiding(ticket.authority, ticket.value);
+    return record != nullptr && record->value.certificate && !wire::is_replacement(*record);
+}
+
 std::string subject_of(const Applicant& applicant) {
     return applicant.id.short_hex() + " as " + std::string(wire::name(applicant.wanted)) + ": ";
 }
@@ -77,8 +83,9 @@ base::Result<Gatekeeper::Own> Gatekeeper::check_own(const Policy& policy, base::
         return base::invalid("own ticket: mesh '" + policy.mesh + "' is closed by authority " +
                              policy.authority->short_hex() + ", so this node needs a ticket");
     const Applicant self{self_, Use::member, policy.type, policy.own_ticket};
-    const Rules rules = rules_for(policy, policy.own_ticket);
+    Rules rules = rules_for(policy, policy.own_ticket);
     const auto read = wire::read_ticket(policy.own_ticket);
+    if (read && read->value.issuance && may_be_restored(*read, records_)) rules.records = nullptr;
     const auto ticket =
         read && read->value.issuance ? examine_but_expiry(rules, self, memo()) : examine(rules, self, wall, memo());
     if (!ticket) return base::invalid("own ticket: " + ticket.error().message);
@@ -162,6 +169,7 @@ base::Status Gatekeeper::set_policy(Policy policy, base::TimePoint now, base::Wa
     own_ = *own;
     if (other_trust && closed()) sort_records(wall);
     if (other_rules) judge_again(wall, out);
+    review_own(out);
     schedule(now, wall);
     return {};
 }

@@ -30,7 +30,9 @@
 //     own members. When a record arrives, the affected grants are checked again.
 // 12. Whoever says that it is of a peered mesh needs a member's ticket of that mesh's authority, for a type that may
 //     visit. Gateways always may, because they look up names.
-// 13. An own ticket that an issuer has signed is never an error for having expired, since it may be renewed.
+// 13. An own ticket that an issuer has signed is never an error for having expired, since it may be renewed. Nor is
+//     it for an issuer's removal: that issuer may be revoked by now, which the node learns only from members that
+//     accept its ticket.
 // 14. A derived ticket (wire/admission.hpp) is void whenever its principal's is, and visits as its principal's type.
 //     A holder cannot change its principal, because its open streams would outlast the removal of the first.
 //

@@ -194,6 +194,26 @@ TEST(Issuer, ANodeWhoseClockIsBehindAcceptsItsTickets) {
         keeper.judge({testing::id(2), Use::member, "db", ticket}, testing::at(0s), testing::wall(0s))));
 }
 
+TEST(Issuer, ANodeTakesATicketDespiteItsRemovalUnlessTheSignerIsRevoked) {
+    const TestIssuer stolen(100), honest(101);
+    const base::WallTime wall = testing::wall(0s);
+    Gatekeeper keeper = testing::keeper();
+    Effects effects;
+    const auto takes = [&](const TestIssuer& by) {
+        Policy policy = keeper.policy();
+        policy.own_ticket = wire::sign_ticket(by.key, by.admit(testing::id(1), "broker")).envelope;
+        return keeper.set_policy(std::move(policy), testing::at(0s), wall, effects).has_value();
+    };
+    ASSERT_TRUE(keeper.take_record(stolen.remove(testing::id(1)).envelope, wall, wall, effects));
+    effects.clear();
+    EXPECT_TRUE(takes(honest));
+    EXPECT_EQ(effects, Effects{OwnTicketLost{Cause::revoked}}) << "it still believes the removal";
+    const auto revocation = revoke_issuer(testing::authority(), stolen.certificate.value, {}, {}, wall);
+    ASSERT_TRUE(keeper.take_record(revocation->front().envelope, wall, wall, effects));
+    EXPECT_FALSE(keeper.has_lost_own());
+    EXPECT_FALSE(takes(stolen));
+}
+
 TEST(Issuer, AnAmendmentReplacesTheTicketButUndoesNoRemoval) {
     const TestIssuer one(100), other(101);
     const wire::AdmissionTicket before = one.admit(testing::id(1));

@@ -21,7 +21,9 @@ void write_message(Writer& out, const TicketAnswer& answer) {
     out.text(base::printable(answer.text, kAnswerTextMax).substr(0, kAnswerTextMax));
     out.bytes(answer.evidence);
     write(out, answer.issuers);
-    if (!answer.certificate.empty()) TrailingFields(out).present().bytes(answer.certificate);
+    TrailingFields trailing(out);
+    for (const base::Bytes* envelope : {&answer.certificate, &answer.revocation})
+        envelope->empty() ? trailing.absent() : trailing.present().bytes(*envelope);
 }
 void write_message(Writer& out, const TellTime& time) {
     out.varint(time.unix_ms);
@@ -63,6 +65,7 @@ TicketAnswer read_ticket_answer(Reader& in) {
         in.fail("text", "must be printable ASCII");
     if (in.has_trailing("certificate"))
         answer.certificate = read_envelope_field(in, "certificate", kIssuerCertificateMax);
+    if (in.has_trailing("revocation")) answer.revocation = read_envelope_field(in, "revocation", kMeshRecordMax);
     return answer;
 }
 

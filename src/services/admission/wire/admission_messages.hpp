@@ -46,6 +46,7 @@ struct TicketAnswer {
     base::Bytes evidence{};
     std::vector<EndpointAddr> issuers{};  // Issuers known to the sender; at most kIssuerHintsMax.
     base::Bytes certificate{};            // With `granted`: makes the node an issuer. One of the TrailingFields.
+    base::Bytes revocation{};  // With `granted`: the record that voids the ticket that the node has shown. Likewise.
     friend bool operator==(const TicketAnswer&, const TicketAnswer&) = default;
 };
 

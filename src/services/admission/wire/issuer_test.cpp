@@ -127,6 +127,18 @@ TEST(JoinToken, TheLargestInvitationLeavesRoomForItsApplication) {
     EXPECT_EQ(token.invitation.value.addrs.size(), 1U);
 }
 
+TEST(AdmissionMessage, ARefusalHoldsTheLargestTicketWithTheLargestRevocation) {
+    IssuerRevocation page{key_of(100).id(), kExpiryMax, {}, testing::filled<base::EndpointId>(0xff), {}};
+    for (std::uint8_t node = 1; node <= kKeptNodesMax; ++node)
+        page.kept.push_back({testing::filled<base::EndpointId>(node)});
+    const auto record = sign_record(key_of(200), {std::string(63, 'a'), kExpiryMax, {}, page});
+    ASSERT_TRUE(record) << record.error().message;
+    const TicketAnswer answer{Verdict::granted, {}, base::Bytes(kAdmissionTicketMax), {}, {}, record->envelope};
+    const base::Bytes bytes = encode_admission_message(answer);
+    EXPECT_LE(bytes.size(), kRefusalDetailMax);
+    EXPECT_EQ(*decode_admission_message(bytes), AdmissionMessage(answer));
+}
+
 TEST(AdmissionMessage, GoldenAndTruncated) {
     EXPECT_EQ(encode_admission_message(OfferRecords{"home", 300}), testing::hex("03 04686f6d65 ac02"));
     EXPECT_EQ(encode_admission_message(OfferRecords{"home", 300, true}), testing::hex("03 04686f6d65 ac02 01"));
@@ -135,6 +147,8 @@ TEST(AdmissionMessage, GoldenAndTruncated) {
     EXPECT_EQ(encode_admission_message(KnownRecords{{}, true}), testing::hex("04 00 01"));
     EXPECT_EQ(*decode_admission_message(testing::hex("04 00 01")), AdmissionMessage(KnownRecords{{}, true}));
     EXPECT_EQ(encode_admission_message(TicketAnswer{Verdict::used_up}), testing::hex("01 05 00 00 00"));
+    EXPECT_EQ(encode_admission_message(TicketAnswer{Verdict::granted, {}, {7}, {}, {}, {8}}),
+              testing::hex("01 00 00 0107 00 00 01 0108"));
     for (const AdmissionMessage& message : testing::sample_admission_messages()) {
         const base::Bytes bytes = encode_admission_message(message);
         EXPECT_EQ(*decode_admission_message(bytes), message);

@@ -106,7 +106,7 @@ base::Status check_content(const MeshRecord& record, const IssuerRevocation& rev
     if (record.certificate) return base::invalid("only the authority revokes an issuer");
     const auto& kept = revocation.kept;
     if (kept.size() > kKeptNodesMax || std::ranges::adjacent_find(kept, std::greater_equal<>()) != kept.end())
-        return base::invalid("kept: at most 75 nodes, in ascending order");
+        return base::invalid("kept: at most 64 nodes, in ascending order");
     return {};
 }
 

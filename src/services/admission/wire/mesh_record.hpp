@@ -30,7 +30,7 @@ namespace grapevine::wire {
 
 inline constexpr std::uint8_t kMeshRecordKind = 0x13;  // The envelope's kind byte, which also tags it in mesh gossip.
 inline constexpr std::size_t kMeshRecordMax = 4057;    // Bytes: one gossip message.
-inline constexpr std::size_t kKeptNodesMax = 75;       // Of one IssuerRevocation.
+inline constexpr std::size_t kKeptNodesMax = 64;       // Of one IssuerRevocation, so that it fits a TicketAnswer.
 inline constexpr std::size_t kPeeringGatewaysMax = 3;
 // By how much the wall clocks of a mesh may differ. Our own choice: it covers a wrong time zone.
 inline constexpr std::uint64_t kClockSkewMaxS = 86'400;
