@@ -194,6 +194,27 @@ TEST_F(Issuers, AStolenOneGoesWithWhomItAdmittedAlsoIfAnotherHasRenewedThem) {
     }
 }
 
+TEST_F(Issuers, OneHasTheTopicsOfItsCertificateWhateverItHadBefore) {
+    const std::size_t node = w.join(w.invite(hub, {"worker"}));
+    ASSERT_TRUE(meet(node, hub, kSoon));
+    ASSERT_TRUE(ticket(node).topics.empty());
+    w.delegate(node, w.usual_limits());
+    EXPECT_EQ(ticket(node).topics, wire::all_topics());
+}
+
+TEST_F(Issuers, ARemovedNodeWithAnExpiredTicketExpectsNoRenewal) {
+    const std::size_t node = member(hub), other = member(hub);
+    w.run_for(1min);
+    world.network().partition({{hub}, {node, other}});  // The other confirms the time.
+    ASSERT_TRUE(remove(hub, node));
+    world.skip(25h);
+    const telemetry::HealthBoard& health = world.process(node).health;
+    ASSERT_TRUE(w.run_until([&] { return health.find(services::kTicketExpired) != nullptr; }, 2min));
+    world.network().heal();
+    ASSERT_TRUE(w.run_until([&] { return health.find(services::kExpelled) != nullptr; }, 2min));
+    EXPECT_EQ(health.find(services::kTicketExpired), nullptr);
+}
+
 TEST_F(Issuers, ARevokedOneBlamesNoNetwork) {
     const std::size_t other = second_issuer();
     revoke(hub, other, {});

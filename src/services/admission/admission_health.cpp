@@ -45,9 +45,8 @@ void AdmissionHealth::on_news(const AdmissionNews& news) {
                          view_.now());
             break;
         case AdmissionEvent::own_revoked:
-            board_.clear(kNotAdmitted);
-            board_.clear(kNoIssuer);
-            board_.clear(kTicketExpiresSoon);
+            for (const HealthCode code : {kNotAdmitted, kNoIssuer, kTicketExpiresSoon, kTicketExpired})
+                board_.clear(code);
             board_.raise(kExpelled, "",
                          "this node was expelled from mesh " + mesh_ + ": its ticket is revoked; " + how_to_return(),
                          view_.now());

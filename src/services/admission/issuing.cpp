@@ -97,13 +97,10 @@ base::Result<admission::Issuer> Issuing::issuer() const {
                                           : "type this on the host of " + name_of(others.front().id)));
 }
 
-// Signs a ticket with this node's type and topic grants, or with the certificate's grants if the node's exceed them. An
-// issuer has all the control that it may grant.
+// An issuer has all the topics and all the control that it may grant, because it could sign them for itself.
 base::Result<wire::SignedTicket> Issuing::own_ticket_by(const wire::SignedCertificate& certificate) const {
     const auto own = wire::read_ticket(admission_.own_ticket());
-    wire::Rights rights{
-        {config_.type}, own ? own->value.topics : certificate.value.rights.topics, certificate.value.rights.control};
-    if (!wire::check_within(rights, certificate.value.rights)) rights.topics = certificate.value.rights.topics;
+    wire::Rights rights{{config_.type}, certificate.value.rights.topics, certificate.value.rights.control};
     return admission::Issuer(key_, certificate)
         .admit_self(std::move(rights), wall(), own ? own->value.host() : admission_.host_of(key_.id()));
 }
