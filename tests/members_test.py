@@ -381,6 +381,7 @@ def a_thiefs_removal_that_a_new_authority_has_repeated_ends_with_the_stolen_issu
         cli.wait_until(lambda: desk.members()[gone.id]["state"] == "removed", 20, "the honest removal is known")
         theft = int(time.time()) + 1
         cli.wait_until(lambda: time.time() > theft, 3, "a later second")
+        stolen.say("set", db.name, "--name", "taken")
         stolen.say("remove", db.name)
         cli.wait_until(lambda: desk.members()[db.id]["state"] == "removed", 20, "the thief's removal is known")
         stolen.program.end()
@@ -390,8 +391,13 @@ def a_thiefs_removal_that_a_new_authority_has_repeated_ends_with_the_stolen_issu
             host.say("mesh", "trust", new)
         desk.say("mesh", "delegate", "--authority", new, "--force")
         assert desk.members()[db.id]["has_other_authority"]
+        cli.wait_until(lambda: desk.members()[stolen.id]["state"] == "away", 20, "the hub is missed")
+        late = desk.run("remove", "home.hub", "--authority", former, "--since", "now", "--dry-run")[2]
+        assert "last saw the issuer" in late, late
         since = "--since", time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(theft))
-        assert db.name in desk.run("remove", "home.hub", "--authority", former, *since)[2], "it comes back"
+        notes = desk.run("remove", "home.hub", "--authority", former, *since)[2]
+        assert f"{db.name} (taken) was removed" in notes and f"{db.name} (taken) was changed" in notes, notes
+        assert "last saw the issuer" not in notes
         desk.say("remove", "home.hub", "--authority", new)
         cli.wait_until(lambda: not desk.members()[db.id]["has_other_authority"], 90, "the db has moved over")
         assert desk.members()[db.id]["state"] != "removed"

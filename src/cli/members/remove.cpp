@@ -26,6 +26,7 @@ struct KnownMember {
     std::uint64_t first_seen_unix_s = 0;
     bool is_removed = false;
     std::uint64_t last_seen_unix_s = 0;
+    bool is_present = false;
     [[nodiscard]] std::string both_names() const {
         return ticket.host().empty() ? name : name + " (" + ticket.host() + ")";
     }
@@ -44,7 +45,7 @@ std::vector<KnownMember> members_in(const boost::json::object& answer) {
         if (auto ticket = wire::parse_admission_text(text_in(*row, "ticket")))
             members.push_back({text_in(*row, "name"), std::move(ticket->value), ticket->authority,
                                number_in(*row, "first_seen_unix_s"), text_in(*row, "state") == "removed",
-                               number_in(*row, "last_seen_unix_s")});
+                               number_in(*row, "last_seen_unix_s"), text_in(*row, "state") == "present"});
     return members;
 }
 
@@ -100,6 +101,7 @@ struct SortedRecords {
     admission::Records standing;            // `trusted`, plus all records independent of the issuer.
     std::vector<std::string> void_peerings;
     std::set<std::pair<base::EndpointId, base::EndpointId>> void_removals;  // The authority and the node.
+    std::set<base::EndpointId> changed;                                     // By the issuer, after the theft.
 };
 
 // Whether the record removes a member that its signer had no right to remove. Re-signing such a record with the
@@ -127,7 +129,10 @@ SortedRecords sort_records(const boost::json::object& known, const std::vector<K
         } else if (const auto* peering = std::get_if<wire::Peering>(&record->value.content)) {
             sorted.void_peerings.push_back(peering->mesh);
         } else if (const auto* removal = std::get_if<wire::Removal>(&record->value.content)) {
-            sorted.void_removals.emplace(record->authority, removal->node);
+            if (removal->is_replacement)
+                sorted.changed.insert(removal->node);
+            else
+                sorted.void_removals.emplace(record->authority, removal->node);
         }
     }
     return sorted;
@@ -171,6 +176,31 @@ void note_strays(const std::vector<KnownMember>& members, const std::string& sel
                              "'grapevine status' prints here");
 }
 
+// Says what the issuer has done to a member that stays.
+void note_damage(const KnownMember& member, const SortedRecords& sorted, RemovalPlan& plan) {
+    if (member.is_removed && sorted.void_removals.contains({member.authority, member.ticket.node}))
+        plan.notes.push_back(member.both_names() +
+                             " was removed by this issuer after --since, so it comes back when the issuer is gone. If "
+                             "you had removed it yourself, remove it again");
+    if (sorted.changed.contains(member.ticket.node))
+        plan.notes.push_back(member.both_names() +
+                             " was changed by this issuer after --since, and stays so. Check its name and its rights "
+                             "with 'grapevine members', and correct them with 'grapevine set'");
+}
+
+// A decision of the issuer stays only if the queried node had learned of it before the theft.
+void note_lost_decisions(const KnownMember& issuer, std::uint64_t since, const SortedRecords& sorted,
+                         RemovalPlan& plan) {
+    if (!issuer.is_present && issuer.last_seen_unix_s != 0 && issuer.last_seen_unix_s < since)
+        plan.notes.push_back("this node last saw the issuer at " + admission::utc_text(issuer.last_seen_unix_s) +
+                             ", before --since. If you have used 'remove' or 'set' there after that time, this node "
+                             "may not know of it, and then it is undone: those nodes come back with their former "
+                             "rights. Repeat such commands here");
+    for (const std::string& mesh : sorted.void_peerings)
+        plan.notes.push_back("no peering with mesh " + mesh +
+                             " is left, because this issuer has changed it after --since; 'grapevine peer' makes one");
+}
+
 base::Result<RemovalPlan> plan_revocation(const cli::Parsed& parsed, Respondent& node, const host::Authority& authority,
                                           const KnownMember& issuer) {
     const auto since = since_of(parsed);
@@ -193,10 +223,7 @@ base::Result<RemovalPlan> plan_revocation(const cli::Parsed& parsed, Respondent&
         if (id == issuer.ticket.node || sorted.standing.voiding(member.authority, member.ticket) != nullptr) continue;
         if (member.first_seen_unix_s < *since || spared.contains(id)) {
             kept.push_back(member.ticket);
-            if (member.is_removed && sorted.void_removals.contains({member.authority, id}))
-                plan.notes.push_back(
-                    member.both_names() +
-                    " comes back, because this issuer has removed it after --since; if that was you, remove it again");
+            note_damage(member, sorted, plan);
         } else if (id.hex() == text_in(known->value, "id")) {
             return base::invalid(
                 "--since: " + member.name + " has known the mesh only since " +
@@ -205,12 +232,11 @@ base::Result<RemovalPlan> plan_revocation(const cli::Parsed& parsed, Respondent&
         } else if (wire::rests_on(member.ticket, issuer.ticket.node)) {
             plan.names.push_back(member.name);
             plan.notes.push_back(member.both_names() +
-                                 " was first seen here, or got a new right, after --since; --keep spares it");
+                                 " was first seen here, or got a new right, after --since; --keep spares it, with all "
+                                 "the rights that it has now");
         }
     }
-    for (const std::string& mesh : sorted.void_peerings)
-        plan.notes.push_back("no peering with mesh " + mesh +
-                             " is left, because this issuer has changed it after --since; 'grapevine peer' makes one");
+    note_lost_decisions(issuer, *since, sorted, plan);
     plan.notes.push_back(
         "nodes that it has admitted and that this node has never seen are not listed, but go too and need new tokens. "
         "That can be all of its leaves: in 'grapevine members' here they are missing, or have no FIRST SEEN. "
