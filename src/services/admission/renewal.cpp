@@ -119,6 +119,8 @@ void Renewal::on_deadline(base::Now now, node::Work&) {
 void Renewal::look() {
     const base::WallTime now = wall();
     const bool is_due = now.unix_ms >= plan_->due_unix_ms;
+    if (!kernel_.mesh_neighbors().empty())
+        std::erase_if(hints_, [this](const auto& hint) { return kernel_.digest_of(hint.id) != nullptr; });
     const bool is_out =
         kernel_.mesh_neighbors().empty() || !hints_.empty() || admission::has_expired(plan_->expires_unix_s, now);
     const base::Duration until_due = milliseconds(
@@ -232,7 +234,7 @@ void Renewal::on_peer_up(const node::Peer& peer, base::TimePoint, node::Work&) {
     if (std::ranges::count(issuing_.issuers(), peer.id, &wire::EndpointAddr::id) > 0) return;
     const auto ticket = wire::read_ticket(admission_.ticket_of(peer.id));
     if (ticket && (kernel_.mesh_neighbors().empty() || ticket->value.is_issuers_own()))
-        overlay_.remember({peer.id, {peer.remote}});
+        hints_.push_back({peer.id, {peer.remote}});
 }
 
 void Renewal::on_peer_down(const base::EndpointId& peer, node::PeerRole standing) {

@@ -13,6 +13,8 @@
 //     meshes, and on those between a leaf and others than its parent, which get no digests. No connection is closed.
 //  5. The node reports it when its directory has had no issuer for kIssuerMissedAfter.
 //  6. The node takes only a ticket that renews or amends its own, or the one with which a revocation keeps it.
+//  7. It also dials whoever has given it a ticket, a new issuer that has dialled it, and any member that does so while
+//     the node has no neighbours. It may have forgotten their addresses.
 
 #include <map>
 #include <optional>
@@ -80,7 +82,7 @@ private:
     base::WallTime look_at_wall_{};
     base::Duration backoff_{};
     std::size_t knocks_ = 0;
-    std::vector<wire::EndpointAddr> hints_;  // Issuers that a refusal has named.
+    std::vector<wire::EndpointAddr> hints_;  // Whom to ask for a ticket, besides the known issuers.
     std::optional<wire::TicketAnswer> refusal_;
     // How many sessions there are with each peer of rule 4, and with a leaf's parent or a parent's leaves.
     std::map<std::pair<base::EndpointId, node::PeerRole>, std::size_t> without_digest_;
